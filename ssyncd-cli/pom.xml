@@ -231,7 +231,7 @@
                   <arguments>
                     <argument>-cp</argument>
                     <argument>${project.build.directory}/ssyncd/lib/*</argument>
-                    <argument>io.ssyncd.manual.Manual</argument>
+                    <argument>io.ssyncd.manual.ManPageGenerator</argument>
                     <argument>${project.build.directory}/ssyncd/share</argument>
                     <argument>${project.build.outputTimestamp}</argument>
                   </arguments>

@@ -103,7 +103,7 @@
                 </goals>
                 <configuration>
                   <groups>datasets &amp; !soak</groups>
-                  <includes>**/data/Data*Test.java</includes>
+                  <includes>**/data/*Test.java</includes>
                   <forkCount>2</forkCount>
                   <argLine>-Xmx${ssyncd.test.heap} ${ssyncd.test.jvm} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
                 </configuration>

@@ -1,8 +1,8 @@
-import io.ssyncd.data.DataDriver;
-import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException.Reason;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.Snapshot;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.DatasetSnapshot;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Set;
@@ -23,7 +23,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     is("changed", a.mayHaveChanged(last), false);
     is("difference", snapshot(a), 0L);
-    a.takeDown(1);
+    a.takeOffline(1);
     a.goLive(1);
     is("difference after a mount", snapshot(a), 0L);
     sh("zfs snapshot $A/www@theirs");
@@ -59,15 +59,15 @@ final class Drill extends TwoPools {
     snapshot(a);
     sh("zfs create $A/other");
     write("$A/other/f", 2);
-    sh("zfs snapshot $A/other@" + last.snapshot());
-    sh("! zfs send $A/other@" + last.snapshot() + " | head -c 1M | zfs receive -s $B/other");
+    sh("zfs snapshot $A/other@" + last.snapshotName());
+    sh("! zfs send $A/other@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/other");
     String token = sh("zfs get -Ho value receive_resume_token $B/other");
     sh("zfs send -nt " + token);
-    Offer offer = a.offer(last);
+    SnapshotOffer offer = a.offer(last);
     for (String each : List.of(token, token.substring(0, 60))) {
       fails(
           Reason.REFUSED,
-          () -> offer.send(new Offer.Request("", "", each), OutputStream.nullOutputStream()));
+          () -> offer.send(new SnapshotOffer.StreamRequest("", "", each), OutputStream.nullOutputStream()));
     }
   }
 
@@ -75,8 +75,8 @@ final class Drill extends TwoPools {
     sh("zfs create" + KEY + "$A/www/secret");
     write("$A/www/secret/f", 2);
     snapshot(a);
-    sh("! zfs send -w $A/www/secret@" + last.snapshot() + " | head -c 1M | zfs receive -s $B/raw");
-    Offer.Request raw = new Offer.Request("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
+    sh("! zfs send -w $A/www/secret@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/raw");
+    SnapshotOffer.StreamRequest raw = new SnapshotOffer.StreamRequest("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
     fails(Reason.REFUSED, () -> a.offer(last).send(raw, OutputStream.nullOutputStream()));
   }
 
@@ -113,7 +113,7 @@ final class Drill extends TwoPools {
     handOver(a, b);
     sh("echo 2 >/$B/www/small");
     copy(b, a, MB);
-    is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
     handOver(b, a);
   }
 
@@ -126,18 +126,18 @@ final class Drill extends TwoPools {
     write("$A/www/alone", 2);
     snapshot(a);
     cut(a, b, MB);
-    b.prepare(common, 2);
+    b.prepareToGoLive(common, 2);
     b.goLive(2);
-    a.takeDown(2);
-    a.shelve(2);
+    a.takeOffline(2);
+    a.convertToReplica(2);
     a.rewind(common, 2);
     sh("echo 2 >/$B/www/child/g");
     last = new GenerationName(1, last.number() + 1);
-    b.snapshot(last, common);
+    b.takeSnapshot(last, common);
     pull(b, a, MB);
     sh("zfs set mountpoint=/$A/lost $A/copies/www.lost-2; zfs mount $A/copies/www.lost-2");
     sh("test -s /$A/lost/alone");
-    a.drop("www.lost-2", false);
+    a.dropPreservedCopy("www.lost-2", false);
     handOver(b, a);
   }
 
@@ -152,7 +152,7 @@ final class Drill extends TwoPools {
     fails(Reason.FAILED, () -> copy(a, b, MB));
     sh("zfs load-key $B");
     pull(a, b, MB);
-    is("set aside", b.facts().aside(), List.of());
+    is("set aside", b.diskStatus().preservedCopies(), List.of());
   }
 
   void children() throws Exception {
@@ -186,13 +186,13 @@ final class Drill extends TwoPools {
   void foreignSnapshots() throws Exception {
     copy(a, b, MB);
     GenerationName held = last;
-    sh("zfs snapshot $B/copies/www@theirs; zfs hold backup $B/copies/www@" + held.snapshot());
+    sh("zfs snapshot $B/copies/www@theirs; zfs hold backup $B/copies/www@" + held.snapshotName());
     sh("echo 1 >/$A/www/f");
     copy(a, b, MB);
     GenerationName free = last;
     copy(a, b, MB);
     b.prune(Set.of(held, free), Set.of());
-    is("kept", b.snapshots().stream().map(Snapshot::name).toList(), List.of(held, last));
+    is("kept", b.snapshots().stream().map(DatasetSnapshot::name).toList(), List.of(held, last));
     sh("zfs list $B/copies/www@theirs");
   }
 
@@ -202,7 +202,7 @@ final class Drill extends TwoPools {
     sh("zfs set readonly=off mountpoint=/$B/look $B/copies/www; zfs mount $B/copies/www");
     sh("echo 1 >/$B/look/g; zfs unmount $B/copies/www");
     copy(a, b, MB);
-    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
     handOver(a, b);
   }
 
@@ -221,27 +221,27 @@ final class Drill extends TwoPools {
       String pid = sh("cd /$A/www; " + how + " sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
       try {
         snapshot(a);
-        fails(Reason.BUSY, () -> a.takeDown(1));
+        fails(Reason.BUSY, () -> a.takeOffline(1));
       } finally {
         sh("kill " + pid + "; sleep 1");
       }
     }
-    a.takeDown(1);
+    a.takeOffline(1);
   }
 
   /** Its mount is its own, and keeps nothing from being taken down. */
   void container() throws Exception {
     String pid = sh("cd /$A/www; unshare -m sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
     try {
-      a.takeDown(1);
+      a.takeOffline(1);
       copy(a, b, MB);
       sh("echo 1 >/proc/" + pid + "/cwd/late");
-      a.shelve(1);
+      a.convertToReplica(1);
       sh("! touch /proc/" + pid + "/cwd/later");
-      b.prepare(last, 1);
+      b.prepareToGoLive(last, 1);
       b.goLive(1);
       copy(b, a, MB);
-      is("set aside", a.facts().aside(), List.of("www.lost-1"));
+      is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
     } finally {
       sh("kill " + pid);
     }
@@ -251,10 +251,10 @@ final class Drill extends TwoPools {
   void intentLogAtRelease() throws Exception {
     sh("zfs create $A/www/child");
     crashAfterFsync("/$A/www/child");
-    a.takeDown(1);
+    a.takeOffline(1);
     copy(a, b, MB);
-    a.shelve(1);
-    b.prepare(last, 1);
+    a.convertToReplica(1);
+    b.prepareToGoLive(last, 1);
     b.goLive(1);
     is("the fsynced file", sh("cat /$B/www/child/logged"), "acknowledged");
   }
@@ -263,20 +263,20 @@ final class Drill extends TwoPools {
   void intentLogAtReturn() throws Exception {
     crashAfterFsync("/$A/www");
     GenerationName common = last;
-    b.prepare(common, 1);
+    b.prepareToGoLive(common, 1);
     b.goLive(1);
-    a.takeDown(1);
+    a.takeOffline(1);
     GenerationName retired = new GenerationName(0, common.number() + 1);
-    boolean changed = a.snapshot(retired, common) > 0;
+    boolean changed = a.takeSnapshot(retired, common) > 0;
     if (!changed) {
       a.prune(Set.of(retired), Set.of());
     }
-    a.shelve(1);
+    a.convertToReplica(1);
     if (changed) {
       a.rewind(common, 1);
     }
     copy(b, a, MB);
-    is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("the fsynced file", readAside("$A/copies/www.lost-1", "logged"), "acknowledged");
   }
 
@@ -284,10 +284,10 @@ final class Drill extends TwoPools {
   void intentLogOfCopy() throws Exception {
     crashAfterFsync("/$A/www");
     sh("zfs rename $A/www $A/copies/www");
-    b.prepare(last, 1);
+    b.prepareToGoLive(last, 1);
     b.goLive(1);
     copy(b, a, MB);
-    is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("the fsynced file", readAside("$A/copies/www.lost-1", "logged"), "acknowledged");
   }
 
@@ -295,7 +295,7 @@ final class Drill extends TwoPools {
   void interruptedReplay() throws Exception {
     sh("echo 1 >/$A/www/f");
     snapshot(a);
-    a.takeDown(1);
+    a.takeOffline(1);
     sh("d=$(mktemp -d /tmp/ssyncd-replay-XXXX)/mnt; mkdir $d; mount -cit zfs -o ro $A/www $d");
     a = open("a/" + top);
     a.goLive(1);
@@ -318,7 +318,7 @@ final class Drill extends TwoPools {
     write("$A/www/h", 2);
     copy(a, b, 5 * MB);
     sh("zfs list $B/copies/www@before");
-    is("set aside", b.facts().aside(), List.of());
+    is("set aside", b.diskStatus().preservedCopies(), List.of());
     handOver(a, b);
   }
 
@@ -331,7 +331,7 @@ final class Drill extends TwoPools {
     duringStream = () -> {};
     pull(a, b, 8 * MB);
     sh("zfs list $B/copies/www@held");
-    is("set aside", b.facts().aside(), List.of());
+    is("set aside", b.diskStatus().preservedCopies(), List.of());
   }
 
   void hostProperties() throws Exception {
@@ -343,18 +343,18 @@ final class Drill extends TwoPools {
     String ofCopy = get + "$A/copies/www $A/copies/www/child";
     copy(a, b, MB);
     GenerationName common = last;
-    b.prepare(common, 1);
+    b.prepareToGoLive(common, 1);
     b.goLive(1);
     sh("echo 1 >/$A/www/alone");
-    a.takeDown(1);
+    a.takeOffline(1);
     snapshot(a);
-    a.shelve(1);
+    a.convertToReplica(1);
     a.rewind(common, 1);
     is("after a rewind", sh(ofCopy), before);
     is("reserved twice", sh("zfs get -Hpo value reservation $A/copies/www.lost-1"), "0");
 
     last = new GenerationName(1, last.number() + 1);
-    b.snapshot(last, common);
+    b.takeSnapshot(last, common);
     b.prune(Set.of(common), Set.of());
     pull(b, a, MB);
     is("after a full copy", sh(ofCopy), before);
@@ -367,19 +367,19 @@ final class Drill extends TwoPools {
   void filesAtMountPoint() throws Exception {
     sh("zfs create -o mountpoint=/mnt/$A/child $A/www/child");
     copy(a, b, MB);
-    a.takeDown(1);
-    a.shelve(1);
+    a.takeOffline(1);
+    a.convertToReplica(1);
     sh("mkdir -p /$B/www /mnt/$A/child; echo 1 >/$B/www/here; echo 2 >/mnt/$A/child/late");
-    DataDriver.Facts before = b.facts();
-    b.prepare(last, 1);
+    DatasetDriver.DiskStatus before = b.diskStatus();
+    b.prepareToGoLive(last, 1);
     b.goLive(1);
-    is("set aside", b.facts().aside(), List.of("www.lost-1", "www.lost-1-2"));
-    is("reported", before.strays(), List.of("/b/" + top + "/www", "/mnt/a/" + top + "/child"));
+    is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1", "www.lost-1-2"));
+    is("reported", before.strayPaths(), List.of("/b/" + top + "/www", "/mnt/a/" + top + "/child"));
     is("kept", sh("cat /$B/.www.lost-1/here /mnt/$A/.www.lost-1-2/late"), "1\n2");
-    is("listed", b.drop("www.lost-1", true).contains("/b/" + top + "/.www.lost-1"), true);
-    b.drop("www.lost-1", false);
+    is("listed", b.dropPreservedCopy("www.lost-1", true).contains("/b/" + top + "/.www.lost-1"), true);
+    b.dropPreservedCopy("www.lost-1", false);
     sh("test ! -e /$B/.www.lost-1");
-    is("left", b.facts().aside(), List.of("www.lost-1-2"));
+    is("left", b.diskStatus().preservedCopies(), List.of("www.lost-1-2"));
   }
 
   void linkAtMountPoint() throws Exception {
@@ -387,7 +387,7 @@ final class Drill extends TwoPools {
     sh("mkdir /$B/target; echo 1 >/$B/target/here; ln -s target /$B/www");
     handOver(a, b);
     is("mounted at", sh("findmnt -no target -S $B/www"), "/b/" + top + "/target");
-    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
   }
 
   /** An overlay has a private mount of its upper directory, so an unmount succeeds under it. */
@@ -395,9 +395,9 @@ final class Drill extends TwoPools {
     sh("cd /$A; mkdir www/upper www/work lower merged");
     String layers = "lowerdir=/$A/lower,upperdir=/$A/www/upper,workdir=/$A/www/work";
     sh("modprobe overlay; mount -t overlay none /$A/merged -o " + layers);
-    fails(Reason.BUSY, () -> a.takeDown(1));
+    fails(Reason.BUSY, () -> a.takeOffline(1));
     sh("umount /$A/merged");
-    a.takeDown(1);
+    a.takeOffline(1);
   }
 
   void dryRun() throws Exception {
@@ -407,8 +407,8 @@ final class Drill extends TwoPools {
     String lost = "b/" + top + "/copies/www.lost-1";
     is(
         "listed",
-        b.drop("www.lost-1", true),
-        List.of(lost, lost + "@" + last.snapshot(), lost + "@mine"));
+        b.dropPreservedCopy("www.lost-1", true),
+        List.of(lost, lost + "@" + last.snapshotName(), lost + "@mine"));
   }
 
   /** A child is ahead of the whole generation, and an operator has written into it. */
@@ -420,8 +420,8 @@ final class Drill extends TwoPools {
     snapshot(a);
     cut(a, b, MB);
     writeInto("$B/copies/www/child");
-    b.prepare(whole, 1);
-    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    b.prepareToGoLive(whole, 1);
+    is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("kept", readAside("$B/copies/www.lost-1/child", "by-hand"), "1");
   }
 
@@ -433,19 +433,19 @@ final class Drill extends TwoPools {
     sh("zfs destroy -r $A/www/child");
     copy(a, b, MB);
     b.prune(Set.of(first), Set.of());
-    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("kept", readAside("$B/copies/www.lost-1", "by-hand"), "1");
   }
 
   void foreignMounts() throws Exception {
     copy(a, b, MB);
-    sh("mkdir -p /$A/www/cache /$B/www; ls /$A/www/.zfs/snapshot/" + last.snapshot() + "/.");
+    sh("mkdir -p /$A/www/cache /$B/www; ls /$A/www/.zfs/snapshot/" + last.snapshotName() + "/.");
     sh("mount -t tmpfs none /$A/www/cache; mount -t tmpfs none /$B/www; touch /$B/www/f");
-    is("unreplicated", a.facts().unreplicated(), List.of("/a/" + top + "/www/cache"));
-    is("obstacles", b.facts().obstacles().size(), 1);
-    fails(Reason.REFUSED, () -> b.prepare(last, 1));
+    is("unreplicated", a.diskStatus().unreplicated(), List.of("/a/" + top + "/www/cache"));
+    is("obstacles", b.diskStatus().obstacles().size(), 1);
+    fails(Reason.REFUSED, () -> b.prepareToGoLive(last, 1));
     sh("umount /$A/www/cache /$B/www");
-    is("obstacles", b.facts().obstacles(), List.of());
+    is("obstacles", b.diskStatus().obstacles(), List.of());
     handOver(a, b);
   }
 }

@@ -1,11 +1,11 @@
-import io.ssyncd.data.DataDriver;
-import io.ssyncd.data.DataException;
-import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetException.Reason;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.Snapshot;
-import io.ssyncd.data.disk.Drivers;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.disk.DatasetDrivers;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -22,8 +22,8 @@ class TwoPools {
   static final String KEY = " -o encryption=on -o keyformat=raw -o keylocation=file:///root/key ";
 
   final String top;
-  DataDriver a;
-  final DataDriver b;
+  DatasetDriver a;
+  final DatasetDriver b;
   Step duringStream = () -> {};
   GenerationName last;
   long sent;
@@ -60,7 +60,7 @@ class TwoPools {
             .formatted(directory));
     a = open("a/" + top);
     String crashed = directory.substring(1) + "@crashed";
-    String send = "zfs send -i @" + last.snapshot() + " " + crashed;
+    String send = "zfs send -i @" + last.snapshotName() + " " + crashed;
     is(
         "the length of a stream without the log",
         sh("zfs snapshot " + crashed + "; " + send + " | wc -c; zfs destroy " + crashed),
@@ -77,48 +77,48 @@ class TwoPools {
     return sh("cat /$A/lost/" + file);
   }
 
-  static DataDriver open(String top) throws IOException {
-    DataDriver driver =
-        Drivers.open(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
+  static DatasetDriver open(String top) throws IOException {
+    DatasetDriver driver =
+        DatasetDrivers.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
     driver.check();
     driver.recover(1);
     return driver;
   }
 
-  long snapshot(DataDriver live) throws IOException {
+  long snapshot(DatasetDriver live) throws IOException {
     GenerationName base = last;
     last = new GenerationName(1, base == null ? 1 : base.number() + 1);
-    return live.snapshot(last, base);
+    return live.takeSnapshot(last, base);
   }
 
-  void copy(DataDriver from, DataDriver to, long mostBytes) throws IOException {
+  void copy(DatasetDriver from, DatasetDriver to, long mostBytes) throws IOException {
     snapshot(from);
     pull(from, to, mostBytes);
   }
 
-  void cut(DataDriver from, DataDriver to, long bytes) throws Exception {
+  void cut(DatasetDriver from, DatasetDriver to, long bytes) throws Exception {
     fails(Reason.FAILED, () -> pull(from, to, bytes));
     is("cut", sent > bytes, true);
   }
 
-  void pull(DataDriver from, DataDriver to, long mostBytes) throws IOException {
-    Offer offer = from.offer(last);
+  void pull(DatasetDriver from, DatasetDriver to, long mostBytes) throws IOException {
+    SnapshotOffer offer = from.offer(last);
     sent = 0;
     to.pull(
         last,
-        new Offer() {
+        new SnapshotOffer() {
           @Override
           public List<Part> parts() {
             return offer.parts();
           }
 
           @Override
-          public void send(Request request, OutputStream into) throws IOException {
+          public void send(StreamRequest request, OutputStream into) throws IOException {
             offer.send(request, breaking(into, mostBytes));
           }
         },
         1);
-    List<Snapshot> all = from.snapshots();
+    List<DatasetSnapshot> all = from.snapshots();
     is("whole", to.snapshots().contains(all.get(all.size() - 1)), true);
   }
 
@@ -146,17 +146,17 @@ class TwoPools {
     };
   }
 
-  void handOver(DataDriver from, DataDriver to) throws Exception {
+  void handOver(DatasetDriver from, DatasetDriver to) throws Exception {
     String before = files(from);
-    from.takeDown(1);
-    from.shelve(1);
-    String id = to.prepare(last, 1);
+    from.takeOffline(1);
+    from.convertToReplica(1);
+    String id = to.prepareToGoLive(last, 1);
     to.goLive(1);
     is("live", to.liveId(), id);
     is("files", files(to), before);
   }
 
-  String files(DataDriver live) throws Exception {
+  String files(DatasetDriver live) throws Exception {
     String set = live == a ? "$A/www" : "$B/www";
     return sh("m=$(findmnt -no target " + set + "); find $m -type f -execdir cksum {} + | sort");
   }
@@ -177,7 +177,7 @@ class TwoPools {
     try {
       step.run();
     } catch (IOException e) {
-      is(e.getMessage(), DataException.reasonOf(e), reason);
+      is(e.getMessage(), DatasetException.reasonOf(e), reason);
       return;
     }
     throw new AssertionError("succeeded, should be " + reason);

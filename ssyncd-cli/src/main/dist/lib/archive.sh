@@ -43,10 +43,10 @@ rehearse() {
   if [ "$1" = ssyncd ]; then
     mkdir "$work/play"
     "$java" $java_flags -XX:TieredStopAtLevel=1 -XX:+UseG1GC -Xmx512m -Xshare:off \
-      "-XX:DumpLoadedClassList=$work/classes" -cp "$class_path" io.ssyncd.daemon.Rehearsal "$work/play"
+      "-XX:DumpLoadedClassList=$work/classes" -cp "$class_path" io.ssyncd.daemon.DaemonCdsTrainingRun "$work/play"
   else
     "$java" $tool_flags -Xshare:off "-XX:DumpLoadedClassList=$work/classes" \
-      -cp "$class_path" io.ssyncd.ctl.Rehearsal
+      -cp "$class_path" io.ssyncd.ctl.CtlCdsTrainingRun
   fi
 }
 

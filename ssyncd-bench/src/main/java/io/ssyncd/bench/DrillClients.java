@@ -1,7 +1,7 @@
 package io.ssyncd.bench;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.FarmChange;
 import io.ssyncd.testkit.PoundTraffic;
@@ -23,10 +23,10 @@ import java.util.stream.IntStream;
  * last.
  */
 final class DrillClients {
-  static final int EACH = 100;
+  static final int CLIENTS_PER_SERVICE = 100;
 
   private static final int FIRST_HOST = 101;
-  private static final int AT_ONCE = 16;
+  private static final int CONCURRENT_REQUESTS = 16;
 
   private final Map<Client, String> first = new LinkedHashMap<>();
   private final Map<Client, String> reached = new LinkedHashMap<>();
@@ -42,10 +42,10 @@ final class DrillClients {
       return change.before().listeners().get(0).port();
     }
 
-    private String ask(String balancer) throws IOException {
+    private String requestBackendName(String balancer) throws IOException {
       byte[] bytes = key.getBytes(StandardCharsets.ISO_8859_1);
       InetSocketAddress at = new InetSocketAddress(balancer, port());
-      String answer = PoundTraffic.answer(at, service, service.path(), bytes);
+      String answer = PoundTraffic.fetchResponse(at, service, service.path(), bytes);
       boolean served = answer.startsWith("HTTP/1.0 200") || answer.startsWith("HTTP/1.1 200");
       return served
           ? answer.substring(answer.indexOf("\r\n\r\n") + 4).strip()
@@ -59,14 +59,14 @@ final class DrillClients {
    * @param had the previous backend
    * @param reached the new backend
    */
-  record Moved(Client client, String had, String reached) {}
+  record MovedClient(Client client, String had, String reached) {}
 
   DrillClients(List<FarmChange> changes) {
     for (FarmChange change : changes) {
       List<Farm.Service> services = new ArrayList<>(change.before().listeners().get(0).services());
       services.addAll(change.before().globals());
       for (Farm.Service service : services) {
-        for (int i = 0; i < EACH; i++) {
+        for (int i = 0; i < CLIENTS_PER_SERVICE; i++) {
           reached.put(new Client(change, service, key(service.type(), i)), "");
         }
       }
@@ -75,11 +75,13 @@ final class DrillClients {
 
   /** Returns the source IP addresses of the clients. */
   static List<String> addresses() {
-    return IntStream.range(0, EACH).mapToObj(i -> key(SessionType.IP, i)).toList();
+    return IntStream.range(0, CLIENTS_PER_SERVICE)
+        .mapToObj(i -> key(SimulatorSessionType.IP, i))
+        .toList();
   }
 
-  private static String key(SessionType type, int number) {
-    return PoundTraffic.key(
+  private static String key(SimulatorSessionType type, int number) {
+    return PoundTraffic.sessionKey(
         type, "client" + number, BalancerNetwork.PREFIX + (FIRST_HOST + number));
   }
 
@@ -87,12 +89,12 @@ final class DrillClients {
    * Returns the number of sessions that the farm's listener holds after every client has sent a
    * request.
    */
-  static int sessions(FarmChange change) {
-    return EACH * change.before().listeners().get(0).services().size();
+  static int expectedSessionCount(FarmChange change) {
+    return CLIENTS_PER_SERVICE * change.before().listeners().get(0).services().size();
   }
 
   /** Returns the number of clients of the farm. */
-  long count(FarmChange change) {
+  long clientCount(FarmChange change) {
     return reached.keySet().stream().filter(client -> client.change().equals(change)).count();
   }
 
@@ -100,10 +102,10 @@ final class DrillClients {
    * Returns the number of the farm's clients that may change backends, because the configuration
    * change does not preserve their first backend.
    */
-  long free(FarmChange change) {
+  long countAllowedToMove(FarmChange change) {
     return first.entrySet().stream()
         .filter(one -> one.getKey().change().equals(change))
-        .filter(one -> !change.keeps(one.getKey().service().path(), one.getValue()))
+        .filter(one -> !change.keepsBackend(one.getKey().service().path(), one.getValue()))
         .count();
   }
 
@@ -111,23 +113,24 @@ final class DrillClients {
    * Sends one request to the balancer for each client of the given farms. Returns the clients that
    * wrongly changed backends.
    */
-  List<Moved> ask(String balancer, List<FarmChange> changes) throws InterruptedException {
-    ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE);
+  List<MovedClient> sendRequests(String balancer, List<FarmChange> changes)
+      throws InterruptedException {
+    ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
       Map<Client, Future<String>> answers = new LinkedHashMap<>();
       for (Client client : reached.keySet()) {
         if (changes.contains(client.change())) {
-          answers.put(client, threads.submit(() -> client.ask(balancer)));
+          answers.put(client, threads.submit(() -> client.requestBackendName(balancer)));
         }
       }
-      List<Moved> moved = new ArrayList<>();
+      List<MovedClient> moved = new ArrayList<>();
       for (Map.Entry<Client, Future<String>> answer : answers.entrySet()) {
         Client client = answer.getKey();
         String now = answer.getValue().get();
         first.putIfAbsent(client, now);
         String had = String.valueOf(reached.put(client, now));
-        if (!had.equals(now) && client.change().keeps(client.service().path(), had)) {
-          moved.add(new Moved(client, had, now));
+        if (!had.equals(now) && client.change().keepsBackend(client.service().path(), had)) {
+          moved.add(new MovedClient(client, had, now));
         }
       }
       return moved;

@@ -2,8 +2,8 @@ package io.ssyncd.bench;
 
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmChange;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -20,20 +20,20 @@ import org.jspecify.annotations.Nullable;
  * sockets.
  */
 final class DrillPound implements AutoCloseable {
-  private static final Duration START = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final Path binary;
-  private final Member member;
+  private final DaemonMember member;
   private final FarmChange change;
   private @Nullable Process process;
 
-  DrillPound(Path binary, Member member, FarmChange change) {
+  DrillPound(Path binary, DaemonMember member, FarmChange change) {
     this.binary = binary;
     this.member = member;
     this.change = change;
   }
 
-  Member member() {
+  DaemonMember member() {
     return member;
   }
 
@@ -42,11 +42,11 @@ final class DrillPound implements AutoCloseable {
   }
 
   /** Writes the configuration file that Pound reads at its next start. */
-  void configure(Farm what) throws IOException {
+  void configure(Farm farm) throws IOException {
     Files.writeString(
         member.poundConfig(change.name()),
         PoundCfgWriter.write(
-            what,
+            farm,
             "Daemon 0",
             "LogFacility -",
             "Alive 1",
@@ -82,7 +82,7 @@ final class DrillPound implements AutoCloseable {
     int port = change.before().listeners().get(0).port();
     InetSocketAddress listener = new InetSocketAddress(member.host().address(), port);
     Awaitility.await(change.name() + " is served by " + member.name())
-        .atMost(START)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(5))
         .ignoreExceptionsInstanceOf(IOException.class)
@@ -107,7 +107,7 @@ final class DrillPound implements AutoCloseable {
     all.addAll(process.descendants().toList());
     all.forEach(ProcessHandle::destroyForcibly);
     Awaitility.await(change.name() + " ends")
-        .atMost(START)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(5))
         .until(() -> all.stream().noneMatch(ProcessHandle::isAlive));

@@ -25,63 +25,67 @@ import java.util.concurrent.TimeUnit;
  * sends one request.
  */
 final class FailoverClients implements AutoCloseable {
-  private static final int EVERY_MS = 20;
+  private static final int REQUEST_INTERVAL_MS = 20;
 
   private final InetSocketAddress at;
   private final Farm.Service service;
   private final int count;
-  private final int patienceMs;
+  private final int timeoutMs;
   private final Random random = new Random(1);
-  private final ConcurrentLinkedQueue<Answer> answers = new ConcurrentLinkedQueue<>();
+  private final ConcurrentLinkedQueue<Response> answers = new ConcurrentLinkedQueue<>();
   private final ConcurrentLinkedQueue<String> failures = new ConcurrentLinkedQueue<>();
-  private final ExecutorService asking = Executors.newCachedThreadPool();
-  private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor();
+  private final ExecutorService requestPool = Executors.newCachedThreadPool();
+  private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
 
   /**
    * A successful HTTP response.
    *
    * @param at the time at which the response was complete
-   * @param own whether the response came from the backend of the client's session
+   * @param fromExpectedBackend whether the response came from the backend of the client's session
    */
-  record Answer(Instant at, boolean own) {}
+  record Response(Instant at, boolean fromExpectedBackend) {}
 
   /**
    * Starts sending requests.
    *
    * @param from the network namespace of the clients
    * @param count the number of clients that have a session
-   * @param patience the connect and read timeout of each request
+   * @param timeout the connect and read timeout of each request
    */
   FailoverClients(
       NetworkNamespace from,
       InetSocketAddress at,
       Farm.Service service,
       int count,
-      Duration patience)
+      Duration timeout)
       throws IOException, InterruptedException {
     this.at = at;
     this.service = service;
     this.count = count;
-    this.patienceMs = (int) patience.toMillis();
+    this.timeoutMs = (int) timeout.toMillis();
     // Start the scheduler from inside the clients' network namespace, because a thread inherits the
     // namespace of its creator.
     ScheduledFuture<?> unused =
-        from.call(() -> clock.scheduleAtFixedRate(this::next, 0, EVERY_MS, TimeUnit.MILLISECONDS));
+        from.call(
+            () ->
+                scheduler.scheduleAtFixedRate(
+                    this::submitRandomRequest, 0, REQUEST_INTERVAL_MS, TimeUnit.MILLISECONDS));
   }
 
-  private void next() {
+  private void submitRandomRequest() {
     int client = random.nextInt(count);
-    asking.execute(() -> ask(client));
+    requestPool.execute(() -> sendRequest(client));
   }
 
-  private void ask(int client) {
+  private void sendRequest(int client) {
     try {
-      byte[] cookie = FailoverCluster.key(client).getBytes(StandardCharsets.US_ASCII);
-      String answer = PoundTraffic.answer(at, service, service.pathAt(0), cookie, patienceMs);
+      byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
+      String answer = PoundTraffic.fetchResponse(at, service, service.pathAt(0), cookie, timeoutMs);
       String status = answer.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
-        String own = FarmChange.name(FailoverCluster.backend(service, client));
-        answers.add(new Answer(Instant.now(), answer.endsWith("\r\n\r\n" + own)));
+        String fromExpectedBackend =
+            FarmChange.backendName(FailoverCluster.backend(service, client));
+        answers.add(new Response(Instant.now(), answer.endsWith("\r\n\r\n" + fromExpectedBackend)));
       } else {
         failures.add(Instant.now() + " " + status);
       }
@@ -91,7 +95,7 @@ final class FailoverClients implements AutoCloseable {
   }
 
   /** Returns the number of successful responses received after the given time. */
-  long since(Instant time) {
+  long countResponsesSince(Instant time) {
     return answers.stream().filter(answer -> answer.at().isAfter(time)).count();
   }
 
@@ -101,15 +105,15 @@ final class FailoverClients implements AutoCloseable {
   }
 
   /** Returns all successful responses so far, in order of arrival. */
-  List<Answer> answers() {
-    List<Answer> sorted = new ArrayList<>(answers);
-    sorted.sort(Comparator.comparing(Answer::at));
+  List<Response> responses() {
+    List<Response> sorted = new ArrayList<>(answers);
+    sorted.sort(Comparator.comparing(Response::at));
     return sorted;
   }
 
   @Override
   public void close() {
-    clock.shutdownNow();
-    asking.shutdownNow();
+    scheduler.shutdownNow();
+    requestPool.shutdownNow();
   }
 }

@@ -3,15 +3,15 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.testkit.BackendServers;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.SyncFrame;
 import java.io.IOException;
@@ -49,17 +49,17 @@ final class FailoverCluster implements AutoCloseable {
   private final BackendServers servers = new BackendServers();
   private final Farm farm = farm();
   private final int sessions;
-  private final Cluster cluster;
-  private final Map<Member, ServingPound> pounds = new LinkedHashMap<>();
-  private final Map<Member, KeepalivedProcess> keepalived = new LinkedHashMap<>();
+  private final DaemonCluster cluster;
+  private final Map<DaemonMember, ServingPound> pounds = new LinkedHashMap<>();
+  private final Map<DaemonMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
 
   /** Creates the network and starts the backends. {@link #start} starts the balancers. */
   FailoverCluster(Path directory, int sessions) throws IOException, InterruptedException {
     this.sessions = sessions;
     for (Farm.Backend backend : service().backends()) {
-      outside().run("ip", "addr", "add", backend.content() + "/24", "dev", "eth0");
+      clientNamespace().run("ip", "addr", "add", backend.content() + "/24", "dev", "eth0");
       Void unused =
-          outside()
+          clientNamespace()
               .call(
                   () -> {
                     servers.start(backend);
@@ -69,11 +69,11 @@ final class FailoverCluster implements AutoCloseable {
     Files.createDirectories(directory);
     ClusterSpec spec =
         SystemBench.spec(directory)
-            .on(network.hosts().subList(0, BALANCERS))
+            .onHosts(network.hosts().subList(0, BALANCERS))
             .defaultElectionTimeout()
             .farm(farm)
-            .line("promotion.gate = strict");
-    KeepalivedExample.watchedBy(spec);
+            .addConfigLine("promotion.gate = strict");
+    KeepalivedExample.configureVipTracking(spec);
     this.cluster = spec.build();
   }
 
@@ -84,7 +84,7 @@ final class FailoverCluster implements AutoCloseable {
             .map(address -> Farm.Backend.of(address, BACKEND_PORT))
             .toList();
     Farm.Service service =
-        new Farm.Service("web", SessionType.COOKIE, "sid", DAY_SECONDS, backends);
+        new Farm.Service("web", SimulatorSessionType.COOKIE, "sid", DAY_SECONDS, backends);
     return new Farm(
         SystemBench.FARM, List.of(new Farm.Listener("0.0.0.0", HTTP, List.of(service))));
   }
@@ -93,12 +93,12 @@ final class FailoverCluster implements AutoCloseable {
     return farm.listeners().get(0).services().get(0);
   }
 
-  private NetworkNamespace outside() {
+  private NetworkNamespace clientNamespace() {
     return network.namespaces().get(BALANCERS);
   }
 
   /** Returns the session cookie value of the client with this number. */
-  static String key(int client) {
+  static String sessionCookie(int client) {
     return "client%07d".formatted(client);
   }
 
@@ -108,21 +108,21 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /** Selects the release that all daemons run from their next start. */
-  FailoverCluster of(Distribution release) {
+  FailoverCluster withRelease(Distribution release) {
     cluster.members().forEach(member -> member.install(release));
     return this;
   }
 
   /** Returns the balancers that are not serving clients. */
-  List<Member> standbys() {
-    return cluster.members().stream().filter(member -> !serves(member)).toList();
+  List<DaemonMember> standbys() {
+    return cluster.members().stream().filter(member -> !isServing(member)).toList();
   }
 
   /**
    * Restarts a member's daemon with another release while its Pound keeps running. Waits until the
    * member is healthy and some balancer serves clients.
    */
-  void exchange(Member member, Distribution release) {
+  void restartWithRelease(DaemonMember member, Distribution release) {
     System.err.println("bench: " + member.name() + " gets " + release.home());
     int unused = member.stop();
     member.install(release);
@@ -130,38 +130,39 @@ final class FailoverCluster implements AutoCloseable {
     cluster.awaitThat(
         member.name() + " is healthy, and another one serves or it does",
         () ->
-            member.ctl("health").exit() == 0
-                && cluster.members().stream().anyMatch(each -> serves(each)));
+            member.runCtl("health").exit() == 0
+                && cluster.members().stream().anyMatch(each -> isServing(each)));
   }
 
   /**
    * Starts all balancers and waits until both standbys are ready for a failover. Returns the
    * serving balancer.
    */
-  Member start() throws IOException, InterruptedException {
-    for (Member member : cluster.members()) {
+  DaemonMember start() throws IOException, InterruptedException {
+    for (DaemonMember member : cluster.members()) {
       pounds.put(member, new ServingPound(network.of(member), member, farm));
     }
-    fill();
+    preloadSessions();
     cluster.start();
-    Path file = Distribution.built().home().resolve("deploy/keepalived/vip-follows-leader.conf");
+    Path file =
+        Distribution.currentBuild().home().resolve("deploy/keepalived/vip-follows-leader.conf");
     KeepalivedExample example = new KeepalivedExample(Files.readString(file));
-    for (Member member : cluster.members()) {
-      int priority = KeepalivedExample.HIGHEST - keepalived.size();
+    for (DaemonMember member : cluster.members()) {
+      int priority = KeepalivedExample.EXAMPLE_PRIORITY - keepalived.size();
       KeepalivedProcess process =
           new KeepalivedProcess(network.of(member), member.directory().resolve("keepalived"));
       keepalived.put(member, process);
-      process.configure(example.of(member, priority)).start();
+      process.configure(example.configFor(member, priority)).start();
     }
     return cluster.await(
         "a balancer that serves, and two that could",
         () ->
             cluster.members().stream()
-                .filter(FailoverCluster::serves)
+                .filter(FailoverCluster::isServing)
                 .filter(
                     leader ->
                         cluster.members().stream()
-                            .allMatch(each -> each == leader || isCurrent(each)))
+                            .allMatch(each -> each == leader || isStandbyInSync(each)))
                 .findFirst());
   }
 
@@ -169,13 +170,13 @@ final class FailoverCluster implements AutoCloseable {
    * Writes all sessions directly into every Pound, from which the daemons ingest them after their
    * start.
    */
-  private void fill() throws IOException, InterruptedException {
+  private void preloadSessions() throws IOException, InterruptedException {
     long now = System.currentTimeMillis() / 1000;
     List<SyncFrame> frames =
         IntStream.range(0, sessions)
             .mapToObj(
                 i ->
-                    SyncFrame.write(farm.name(), 0, 0, i % BACKENDS, key(i), now)
+                    SyncFrame.write(farm.name(), 0, 0, i % BACKENDS, sessionCookie(i), now)
                         .withContent(
                             (backend(service(), i).content() + "\0")
                                 .getBytes(StandardCharsets.US_ASCII)))
@@ -187,7 +188,7 @@ final class FailoverCluster implements AutoCloseable {
         all.add(
             threads.submit(
                 () -> {
-                  pound.fill(frames);
+                  pound.preloadSessions(frames);
                   return null;
                 }));
       }
@@ -201,7 +202,7 @@ final class FailoverCluster implements AutoCloseable {
     }
   }
 
-  private static boolean serves(Member member) {
+  private static boolean isServing(DaemonMember member) {
     return member
         .status()
         .filter(status -> status.path("state").asText().equals("INGESTING"))
@@ -213,20 +214,21 @@ final class FailoverCluster implements AutoCloseable {
    * Returns whether the standby has replicated all sessions and, if its release supports standby
    * sync, has written them to its Pound and verified them.
    */
-  private boolean isCurrent(Member standby) {
+  private boolean isStandbyInSync(DaemonMember standby) {
     return standby
         .status()
         .filter(s -> s.path("sessions").path("http").path(farm.name()).asInt() >= sessions)
-        .filter(s -> s.path("materialise").path("sinks").isEmpty() || isWritten(s))
+        .filter(s -> s.path("materialise").path("sinks").isEmpty() || isPoundInSync(s))
         .isPresent();
   }
 
-  private static boolean isWritten(JsonNode status) {
-    return http(status.path("sinks")).path("state").asText().equals("VERIFIED")
-        && http(status.path("materialise").path("sinks")).path("lagEntries").asInt(1) == 0;
+  private static boolean isPoundInSync(JsonNode status) {
+    return findHttpSinkStatus(status.path("sinks")).path("state").asText().equals("VERIFIED")
+        && findHttpSinkStatus(status.path("materialise").path("sinks")).path("lagEntries").asInt(1)
+            == 0;
   }
 
-  private static JsonNode http(JsonNode sinks) {
+  private static JsonNode findHttpSinkStatus(JsonNode sinks) {
     return StreamSupport.stream(sinks.spliterator(), false)
         .filter(sink -> sink.path("kind").asText().equals("http"))
         .findFirst()
@@ -234,16 +236,16 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /** Starts clients that send continuous requests to the VIP. */
-  FailoverClients clients(Duration patience) throws IOException, InterruptedException {
+  FailoverClients startClients(Duration timeout) throws IOException, InterruptedException {
     InetSocketAddress vip = new InetSocketAddress(KeepalivedExample.VIP, HTTP);
-    return new FailoverClients(outside(), vip, service(), sessions, patience);
+    return new FailoverClients(clientNamespace(), vip, service(), sessions, timeout);
   }
 
   /**
    * Simulates a host crash: cuts the member's network link and kills its keepalived, daemon and
    * Pound.
    */
-  void die(Member member) throws IOException, InterruptedException {
+  void crash(DaemonMember member) throws IOException, InterruptedException {
     network.isolate(member);
     Objects.requireNonNull(keepalived.get(member)).kill();
     member.kill();
@@ -254,12 +256,12 @@ final class FailoverCluster implements AutoCloseable {
    * Waits until a new leader serves clients. Returns the latest entry of {@code failovers} in that
    * leader's status.
    */
-  JsonNode awaitNext() {
+  JsonNode awaitFailover() {
     return cluster.await(
         "another balancer that serves",
         () ->
             cluster.running().stream()
-                .filter(FailoverCluster::serves)
+                .filter(FailoverCluster::isServing)
                 .flatMap(member -> member.status().stream())
                 .map(status -> status.path("failovers").path(0))
                 .filter(change -> change.path("ingestingMs").isNumber())

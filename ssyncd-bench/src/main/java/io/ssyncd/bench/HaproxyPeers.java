@@ -30,7 +30,7 @@ import java.util.regex.Pattern;
  */
 final class HaproxyPeers implements AutoCloseable {
   /** The number of stick counters that HAProxy can track per request by default. */
-  static final int MOST_KEYS = 3;
+  static final int MAX_KEYS_PER_REQUEST = 3;
 
   private static final int CONNECTIONS = 4;
 
@@ -46,7 +46,7 @@ final class HaproxyPeers implements AutoCloseable {
    */
   private static final int START_TRIES = 500;
 
-  private static final byte[] ANSWER = "HTTP/1.1 200".getBytes(StandardCharsets.US_ASCII);
+  private static final byte[] OK_STATUS_LINE = "HTTP/1.1 200".getBytes(StandardCharsets.US_ASCII);
   private static final Pattern USED = Pattern.compile("used:([0-9]+)");
 
   private final Path directory;
@@ -83,7 +83,12 @@ final class HaproxyPeers implements AutoCloseable {
             http-request track-sc2 req.hdr(c) table sessions
             http-request return status 200
           """
-              .formatted(socket(i), i, peers, Keys.LENGTH, directory.resolve("clients" + i)));
+              .formatted(
+                  socket(i),
+                  i,
+                  peers,
+                  SessionKeyGenerator.LENGTH,
+                  directory.resolve("clients" + i)));
       processes.add(
           new MeasuredProcess(
               List.of("haproxy", "-db", "-f", config.toString()), directory.resolve("log" + i)));
@@ -101,16 +106,17 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeers() throws IOException, InterruptedException {
-    send(Keys.named("first"), 1, 1, 0, 1);
-    awaitUsed(1);
+    send(SessionKeyGenerator.named("first"), 1, 1, 0, 1);
+    awaitEntryCount(1);
   }
 
   /**
    * Creates stick table entries and returns the rate per second, measured from the first request
    * until all three peers hold all entries.
    */
-  double fill(Keys keys, int entries, int keysEach) throws IOException, InterruptedException {
-    long before = used(0);
+  double measureInsertRate(SessionKeyGenerator keys, int entries, int keysPerRequest)
+      throws IOException, InterruptedException {
+    long before = readEntryCount(0);
     long start = System.nanoTime();
     List<CompletableFuture<Void>> senders = new ArrayList<>();
     for (int i = 0; i < CONNECTIONS; i++) {
@@ -121,7 +127,7 @@ final class HaproxyPeers implements AutoCloseable {
           new Thread(
               () -> {
                 try {
-                  send(keys, entries, keysEach, sender, CONNECTIONS);
+                  send(keys, entries, keysPerRequest, sender, CONNECTIONS);
                   done.complete(null);
                 } catch (IOException | InterruptedException e) {
                   done.completeExceptionally(e);
@@ -132,26 +138,31 @@ final class HaproxyPeers implements AutoCloseable {
       thread.start();
     }
     senders.forEach(CompletableFuture::join);
-    awaitUsed(before + entries);
+    awaitEntryCount(before + entries);
     return entries * 1e9 / (System.nanoTime() - start);
   }
 
   /**
    * Sends one connection's share of the requests. {@code sender} is the index of this connection
-   * among {@code of} connections.
+   * among {@code senderCount} connections.
    */
-  private void send(Keys keys, int entries, int keysEach, int sender, int of)
+  private void send(
+      SessionKeyGenerator keys, int entries, int keysPerRequest, int sender, int senderCount)
       throws IOException, InterruptedException {
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
       InputStream answers = Channels.newInputStream(channel);
-      int batch = PIPELINED * keysEach;
-      for (int from = sender * batch; from < entries; from += of * batch) {
+      int batch = PIPELINED * keysPerRequest;
+      for (int from = sender * batch; from < entries; from += senderCount * batch) {
         StringBuilder requests = new StringBuilder();
         int count = 0;
-        for (int i = from; i < Math.min(from + batch, entries); i += keysEach) {
+        for (int i = from; i < Math.min(from + batch, entries); i += keysPerRequest) {
           requests.append("GET / HTTP/1.1\r\n");
-          for (int key = i; key < Math.min(i + keysEach, entries); key++) {
-            requests.append((char) ('a' + key - i)).append(':').append(keys.of(key)).append("\r\n");
+          for (int key = i; key < Math.min(i + keysPerRequest, entries); key++) {
+            requests
+                .append((char) ('a' + key - i))
+                .append(':')
+                .append(keys.key(key))
+                .append("\r\n");
           }
           requests.append("\r\n");
           count++;
@@ -160,7 +171,7 @@ final class HaproxyPeers implements AutoCloseable {
         while (out.hasRemaining()) {
           channel.write(out);
         }
-        awaitAnswers(answers, count);
+        awaitResponses(answers, count);
       }
     }
   }
@@ -169,7 +180,7 @@ final class HaproxyPeers implements AutoCloseable {
    * Reads the given number of HTTP responses. The responses have no body, so counting status lines
    * is sufficient.
    */
-  private static void awaitAnswers(InputStream from, int count) throws IOException {
+  private static void awaitResponses(InputStream from, int count) throws IOException {
     byte[] chunk = new byte[16 * 1024];
     int matched = 0;
     for (int left = count; left > 0; ) {
@@ -178,8 +189,11 @@ final class HaproxyPeers implements AutoCloseable {
         throw new IOException("HAProxy hung up");
       }
       for (int i = 0; i < read; i++) {
-        matched = chunk[i] == ANSWER[matched] ? matched + 1 : chunk[i] == ANSWER[0] ? 1 : 0;
-        if (matched == ANSWER.length) {
+        matched =
+            chunk[i] == OK_STATUS_LINE[matched]
+                ? matched + 1
+                : chunk[i] == OK_STATUS_LINE[0] ? 1 : 0;
+        if (matched == OK_STATUS_LINE.length) {
           matched = 0;
           left--;
         }
@@ -187,16 +201,16 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  private void awaitUsed(long entries) throws IOException, InterruptedException {
+  private void awaitEntryCount(long entries) throws IOException, InterruptedException {
     for (int i = 0; i < processes.size(); i++) {
-      while (used(i) < entries) {
-        processes.get(i).check();
+      while (readEntryCount(i) < entries) {
+        processes.get(i).checkAlive();
         TimeUnit.MILLISECONDS.sleep(2);
       }
     }
   }
 
-  private long used(int process) throws IOException, InterruptedException {
+  private long readEntryCount(int process) throws IOException, InterruptedException {
     try (SocketChannel channel = connect(socket(process))) {
       channel.write(ByteBuffer.wrap("show table\n".getBytes(StandardCharsets.US_ASCII)));
       ByteArrayOutputStream answer = new ByteArrayOutputStream();

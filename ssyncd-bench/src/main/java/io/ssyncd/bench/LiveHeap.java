@@ -1,7 +1,7 @@
 package io.ssyncd.bench;
 
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -9,13 +9,13 @@ import java.util.List;
 final class LiveHeap {
   private LiveHeap() {}
 
-  static long bytes(Member member) {
+  static long measureBytes(DaemonMember member) {
     String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
     String pid = Long.toString(member.daemon().pid());
     // The class histogram forces a full garbage collection. Its last line is "Total OBJECTS BYTES".
     String last =
-        Command.run(List.of(jcmd, pid, "GC.class_histogram"))
-            .ok()
+        ExternalCommand.run(List.of(jcmd, pid, "GC.class_histogram"))
+            .assertSuccess()
             .out()
             .lines()
             .filter(line -> line.startsWith("Total "))

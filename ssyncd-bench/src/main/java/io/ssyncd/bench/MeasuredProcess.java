@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
  * killed when this JVM exits.
  */
 final class MeasuredProcess implements AutoCloseable {
-  private static final int END_SECONDS = 10;
+  private static final int EXIT_TIMEOUT_SECONDS = 10;
 
   private final Process process;
   private final Path log;
@@ -30,7 +30,7 @@ final class MeasuredProcess implements AutoCloseable {
   }
 
   /** Throws an exception with the last lines of the process's log if the process has exited. */
-  void check() throws IOException {
+  void checkAlive() throws IOException {
     if (!process.isAlive()) {
       List<String> lines = Files.readAllLines(log);
       throw new IOException(
@@ -44,7 +44,7 @@ final class MeasuredProcess implements AutoCloseable {
   public void close() {
     process.destroyForcibly();
     try {
-      if (!process.waitFor(END_SECONDS, TimeUnit.SECONDS)) {
+      if (!process.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         throw new IllegalStateException("pid " + process.pid() + " does not end");
       }
     } catch (InterruptedException e) {

@@ -36,7 +36,7 @@ public class ParserBenchmark {
   /** The kernel's default capacity of an xt_recent table. */
   static final int ROWS = 100;
 
-  private static final int PIECE = 4096;
+  private static final int CHUNK_BYTES = 4096;
 
   /** The kernel's tick counter six days after boot, at 250 Hz. */
   private static final long JIFFIES = 4_424_667_296L;
@@ -49,22 +49,22 @@ public class ParserBenchmark {
   @Param({"ipv4", "ipv6"})
   public String family = "ipv4";
 
-  private final List<byte[]> pieces = new ArrayList<>();
+  private final List<byte[]> chunks = new ArrayList<>();
   private final Sum sum = new Sum();
 
   /** Generates the text of an xt_recent table in the kernel's format. */
   @Setup
-  public void print() {
+  public void generateTableText() {
     StringBuilder piece = new StringBuilder();
     for (int i = 0; i < ROWS; i++) {
       String row = row(i);
-      if (piece.length() + row.length() > PIECE) {
-        pieces.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
+      if (piece.length() + row.length() > CHUNK_BYTES) {
+        chunks.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
         piece.setLength(0);
       }
       piece.append(row);
     }
-    pieces.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
+    chunks.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
   }
 
   private String row(int i) {
@@ -86,7 +86,7 @@ public class ParserBenchmark {
   @OperationsPerInvocation(ROWS)
   public long parse() {
     RecentTableParser parser = new RecentTableParser("T", JiffiesWidth.BITS_64, sum);
-    for (byte[] piece : pieces) {
+    for (byte[] piece : chunks) {
       parser.feed(piece, 0, piece.length);
     }
     parser.end();

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.testkit.BackendServers;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmChange;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,24 +35,24 @@ public final class PoundDrill {
   private static final String WITNESS = "witness";
 
   /** The value in keepalived's track file on a leader whose Pounds hold all sessions. */
-  private static final int READY = 100;
+  private static final int READY_TRACK_VALUE = 100;
 
   private static final int FIRST_PORT = 81;
-  private static final Duration KNOWN = Duration.ofSeconds(20);
+  private static final Duration REPLICATION_TIMEOUT = Duration.ofSeconds(20);
   private static final int USAGE = 64;
 
   private final List<FarmChange> changes;
-  private final Cluster cluster;
+  private final DaemonCluster cluster;
   private final List<DrillPound> pounds = new ArrayList<>();
   private final DrillClients clients;
-  private final DrillTable table;
+  private final PoundDrillReport table;
 
-  private PoundDrill(Path binary, List<FarmChange> changes, Cluster cluster) {
+  private PoundDrill(Path binary, List<FarmChange> changes, DaemonCluster cluster) {
     this.changes = changes;
     this.cluster = cluster;
     this.clients = new DrillClients(changes);
-    this.table = new DrillTable(changes, clients);
-    for (Member member : balancers()) {
+    this.table = new PoundDrillReport(changes, clients);
+    for (DaemonMember member : balancers()) {
       changes.forEach(change -> pounds.add(new DrillPound(binary, member, change)));
     }
   }
@@ -78,7 +78,7 @@ public final class PoundDrill {
     try {
       stayed = run(Path.of(args[0]), chosen, directory);
     } finally {
-      SystemBench.delete(directory);
+      SystemBench.deleteRecursively(directory);
     }
     System.exit(stayed ? 0 : 1);
   }
@@ -93,7 +93,7 @@ public final class PoundDrill {
       changes.forEach(change -> backends.addAll(FarmChange.backends(change.after())));
       Set<String> addresses = new LinkedHashSet<>(DrillClients.addresses());
       backends.forEach(backend -> addresses.add(backend.content()));
-      network.plugInThisProcess(addresses);
+      network.attachCurrentProcess(addresses);
       for (Farm.Backend backend : backends) {
         servers.start(backend);
       }
@@ -101,10 +101,10 @@ public final class PoundDrill {
           ClusterSpec.in(directory)
               .members("lb1", "lb2", WITNESS)
               .witness(WITNESS)
-              .on(hosts(network, directory))
+              .onHosts(hosts(network, directory))
               .electionTimeout(Duration.ofSeconds(5));
       changes.forEach(change -> spec.farm(change.before()));
-      try (Cluster cluster = spec.line("http.socket-dir = /tmp").build()) {
+      try (DaemonCluster cluster = spec.addConfigLine("http.socket-dir = /tmp").build()) {
         PoundDrill drill = new PoundDrill(binary, changes, cluster);
         try {
           drill.run();
@@ -122,51 +122,52 @@ public final class PoundDrill {
     for (NetworkNamespace namespace : network.namespaces()) {
       Path tmp = Files.createDirectory(directory.resolve("tmp" + (hosts.size() + 1)));
       String address = network.hosts().get(hosts.size()).address();
-      hosts.add(new Host(address, namespace.withOwnTmp(tmp)));
+      hosts.add(new Host(address, namespace.mountPrivateTmp(tmp)));
     }
     return hosts;
   }
 
   private void run() throws IOException, InterruptedException {
     cluster.start();
-    for (Member member : balancers()) {
+    for (DaemonMember member : balancers()) {
       for (DrillPound pound : pounds(member)) {
         pound.configure(pound.change().before());
       }
       restart(member, changes);
     }
     cluster.awaitThat("all answer", () -> cluster.statuses().size() == cluster.members().size());
-    Member first = serving();
-    say("all clients ask " + first.name() + ", which leads");
-    clients.ask(first.host().address(), changes);
-    awaitKnown();
+    DaemonMember first = awaitServingLeader();
+    printProgress("all clients ask " + first.name() + ", which leads");
+    clients.sendRequests(first.host().address(), changes);
+    awaitSessionsReplicated();
 
-    say("the files are changed, and some Pounds restarted");
-    change(first);
+    printProgress("the files are changed, and some Pounds restarted");
+    applyConfigChanges(first);
     // Look up the leader again, because a leader whose Pound was restarted may have transferred
     // leadership.
-    Member second = serving();
-    ask("restart", second, changes.stream().filter(c -> c.restarted().leader()).toList());
+    DaemonMember second = awaitServingLeader();
+    checkClients(
+        "restart", second, changes.stream().filter(c -> c.restarted().includesLeader()).toList());
 
-    say(second.name() + " dies");
+    printProgress(second.name() + " dies");
     second.kill();
     pounds(second).forEach(DrillPound::close);
-    ask("death", serving(), changes);
+    checkClients("death", awaitServingLeader(), changes);
 
-    say(second.name() + " comes back, and is made the leader");
+    printProgress(second.name() + " comes back, and is made the leader");
     restart(second, changes);
     second.start();
-    awaitKnown();
-    cluster.awaitThat("it takes over", () -> second.ctl("switch", "master").exit() == 0);
-    cluster.awaitThat(second.name() + " leads", () -> serving() == second);
-    ask("return", second, changes);
+    awaitSessionsReplicated();
+    cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exit() == 0);
+    cluster.awaitThat(second.name() + " leads", () -> awaitServingLeader() == second);
+    checkClients("return", second, changes);
   }
 
   /**
    * Waits for the balancer that would hold the VIP: a leader that has written all sessions to its
    * Pounds.
    */
-  private Member serving() {
+  private DaemonMember awaitServingLeader() {
     return cluster.await(
         "a leader that is ready to serve",
         () ->
@@ -175,12 +176,14 @@ public final class PoundDrill {
                     leader ->
                         leader
                             .status()
-                            .filter(s -> s.path("keepalived").path("track").asInt() == READY)
+                            .filter(
+                                s ->
+                                    s.path("keepalived").path("track").asInt() == READY_TRACK_VALUE)
                             .isPresent()));
   }
 
-  private void change(Member leader) throws IOException {
-    for (Member member : balancers()) {
+  private void applyConfigChanges(DaemonMember leader) throws IOException {
+    for (DaemonMember member : balancers()) {
       for (DrillPound pound : pounds(member)) {
         if (pound.change().restarted() != FarmChange.Restarted.UNTOUCHED) {
           pound.configure(pound.change().after());
@@ -189,12 +192,16 @@ public final class PoundDrill {
       restart(
           member,
           changes.stream()
-              .filter(c -> member == leader ? c.restarted().leader() : c.restarted().standbys())
+              .filter(
+                  c ->
+                      member == leader
+                          ? c.restarted().includesLeader()
+                          : c.restarted().includesStandbys())
               .toList());
     }
   }
 
-  private void restart(Member member, List<FarmChange> which) throws IOException {
+  private void restart(DaemonMember member, List<FarmChange> which) throws IOException {
     List<DrillPound> some =
         pounds(member).stream().filter(pound -> which.contains(pound.change())).toList();
     for (DrillPound pound : some) {
@@ -203,31 +210,36 @@ public final class PoundDrill {
     some.forEach(DrillPound::awaitServing);
   }
 
-  private List<Member> balancers() {
+  private List<DaemonMember> balancers() {
     return cluster.members().stream().filter(one -> !one.name().equals(WITNESS)).toList();
   }
 
-  private List<DrillPound> pounds(Member member) {
+  private List<DrillPound> pounds(DaemonMember member) {
     return pounds.stream().filter(pound -> pound.member() == member).toList();
   }
 
-  private void ask(String step, Member leader, List<FarmChange> which) throws InterruptedException {
-    table.add(step, which, clients.ask(leader.host().address(), which));
-    awaitKnown();
+  private void checkClients(String step, DaemonMember leader, List<FarmChange> which)
+      throws InterruptedException {
+    table.addStep(step, which, clients.sendRequests(leader.host().address(), which));
+    awaitSessionsReplicated();
   }
 
   /**
    * Waits until all running balancers have replicated the clients' sessions. On timeout, prints a
    * message and continues.
    */
-  private void awaitKnown() {
+  private void awaitSessionsReplicated() {
     try {
       Awaitility.await()
-          .atMost(KNOWN)
+          .atMost(REPLICATION_TIMEOUT)
           .pollInterval(Duration.ofMillis(50))
-          .until(() -> missing().isEmpty());
+          .until(() -> farmsWithMissingSessions().isEmpty());
     } catch (ConditionTimeoutException e) {
-      say("within " + KNOWN.toSeconds() + " s not all members knew all sessions of " + missing());
+      printProgress(
+          "within "
+              + REPLICATION_TIMEOUT.toSeconds()
+              + " s not all members knew all sessions of "
+              + farmsWithMissingSessions());
     }
   }
 
@@ -235,22 +247,22 @@ public final class PoundDrill {
    * Returns the farms for which a running balancer has replicated fewer sessions than the farm's
    * listener has clients.
    */
-  private Set<String> missing() {
+  private Set<String> farmsWithMissingSessions() {
     Set<String> missing = new LinkedHashSet<>();
-    for (Member member : balancers()) {
-      if (!member.alive()) {
+    for (DaemonMember member : balancers()) {
+      if (!member.isAlive()) {
         continue;
       }
       JsonNode status = member.status().orElse(MissingNode.getInstance());
       JsonNode known = status.path("sessions").path("http");
       changes.stream()
-          .filter(c -> known.path(c.name()).asInt() < DrillClients.sessions(c))
+          .filter(c -> known.path(c.name()).asInt() < DrillClients.expectedSessionCount(c))
           .forEach(c -> missing.add(c.name()));
     }
     return missing;
   }
 
-  private static void say(String text) {
+  private static void printProgress(String text) {
     System.err.println("drill: " + text);
   }
 }

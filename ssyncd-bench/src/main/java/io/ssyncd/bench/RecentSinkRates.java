@@ -35,7 +35,7 @@ public final class RecentSinkRates {
   private static final int TABLES = 100;
 
   /** The number of unmeasured rounds that let the JIT compiler finish. */
-  private static final int WARM_UP = 20;
+  private static final int WARM_UP_ROUNDS = 20;
 
   private static final int ROUNDS = 20;
 
@@ -43,7 +43,7 @@ public final class RecentSinkRates {
    * The size of the kernel's timestamp ring buffer for each entry. The default of 20 timestamps is
    * rounded up to 32 slots.
    */
-  private static final int RING = 32;
+  private static final int TIMESTAMP_RING_SIZE = 32;
 
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
   private static final Logger log = LoggerFactory.getLogger(RecentSinkRates.class);
@@ -62,28 +62,29 @@ public final class RecentSinkRates {
 
   /** Measures writes to 100 real xt_recent tables in a private network namespace. */
   static void run(ObjectNode out) throws IOException, InterruptedException {
-    try (FullTables tables = FullTables.make(TABLES)) {
+    try (RecentTablesFixture tables = RecentTablesFixture.create(TABLES)) {
       RecentSinkRates rates =
-          new RecentSinkRates(tables.directory(), tables.names(), FullTables.ROWS);
-      out.put("tables", TABLES).put("rowsEach", FullTables.ROWS);
-      for (int i = 0; i < WARM_UP; i++) {
-        tables.empty();
-        Rate unused = rates.write();
-        unused = rates.write();
+          new RecentSinkRates(
+              tables.directory(), tables.names(), RecentTablesFixture.ROWS_PER_TABLE);
+      out.put("tables", TABLES).put("rowsEach", RecentTablesFixture.ROWS_PER_TABLE);
+      for (int i = 0; i < WARM_UP_ROUNDS; i++) {
+        tables.clear();
+        Rate unused = rates.measureWrite();
+        unused = rates.measureWrite();
       }
       List<Rate> empty = new ArrayList<>();
       List<Rate> fresh = new ArrayList<>();
       for (int i = 0; i < ROUNDS; i++) {
-        tables.empty();
-        empty.add(rates.write());
-        fresh.add(rates.write());
+        tables.clear();
+        empty.add(rates.measureWrite());
+        fresh.add(rates.measureWrite());
       }
-      for (int i = 2; i < RING; i++) {
-        Rate unused = rates.write();
+      for (int i = 2; i < TIMESTAMP_RING_SIZE; i++) {
+        Rate unused = rates.measureWrite();
       }
       List<Rate> full = new ArrayList<>();
       for (int i = 0; i < ROUNDS; i++) {
-        full.add(rates.write());
+        full.add(rates.measureWrite());
       }
       Rate.median(empty, out.putObject("intoEmptyTables"));
       Rate.median(fresh, out.putObject("rewritesOfFullTables"));
@@ -106,8 +107,8 @@ public final class RecentSinkRates {
     out.put("entries", entries);
     for (int i = 0; i < Integer.parseInt(args[3]); i++) {
       ObjectNode round = out.withArray("rounds").addObject();
-      Rate rate = rates.write();
-      round.put("entriesPerSecond", Math.round(rate.entries()));
+      Rate rate = rates.measureWrite();
+      round.put("entriesPerSecond", Math.round(rate.entriesPerSecond()));
       long start = System.nanoTime();
       int read =
           new KernelTables(RecentConfig.defaults().withProcDir(Path.of(args[0])))
@@ -123,7 +124,7 @@ public final class RecentSinkRates {
    * Writes every entry to the kernel with the current time as its timestamp, and returns the write
    * rate.
    */
-  private Rate write() throws IOException, InterruptedException {
+  private Rate measureWrite() throws IOException, InterruptedException {
     // Sleep past the kernel tick of the previous write and the tolerance within which timestamps
     // count as equal.
     TimeUnit.MILLISECONDS.sleep(25);
@@ -159,14 +160,15 @@ public final class RecentSinkRates {
   /**
    * The throughput of one write.
    *
-   * @param entries entries per second of wall-clock time
-   * @param entriesOfACore entries per second of CPU time, which equals the wall-clock rate on an
-   *     idle machine
+   * @param entriesPerSecond entries per second of wall-clock time
+   * @param entriesPerCpuSecond entries per second of CPU time, which equals the wall-clock rate on
+   *     an idle machine
    */
-  private record Rate(double entries, double entriesOfACore) {
+  private record Rate(double entriesPerSecond, double entriesPerCpuSecond) {
     static void median(List<Rate> of, ObjectNode out) {
-      out.put("entriesPerSecond", median(of.stream().mapToDouble(Rate::entries)));
-      out.put("entriesPerProcessorSecond", median(of.stream().mapToDouble(Rate::entriesOfACore)));
+      out.put("entriesPerSecond", median(of.stream().mapToDouble(Rate::entriesPerSecond)));
+      out.put(
+          "entriesPerProcessorSecond", median(of.stream().mapToDouble(Rate::entriesPerCpuSecond)));
     }
 
     private static long median(DoubleStream rates) {

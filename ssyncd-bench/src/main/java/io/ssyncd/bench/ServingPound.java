@@ -2,11 +2,11 @@ package io.ssyncd.bench;
 
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmChange;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
-import io.ssyncd.testkit.StandInPound;
+import io.ssyncd.testkit.PoundSimulatorProcess;
 import io.ssyncd.testkit.SyncClient;
 import io.ssyncd.testkit.SyncFrame;
 import java.io.ByteArrayOutputStream;
@@ -27,20 +27,20 @@ import org.jspecify.annotations.Nullable;
 final class ServingPound implements AutoCloseable {
   private static final int BATCH_BYTES = 30_000;
   private static final int BACKLOG = 128;
-  private static final Duration FILLED = Duration.ofMinutes(2);
+  private static final Duration DUMP_TIMEOUT = Duration.ofMinutes(2);
   private static final Duration QUIET = Duration.ofMillis(300);
 
   /**
    * Serialises the session dumps of all instances, so that only one dump is in memory at a time.
    */
-  private static final Object DUMP = new Object();
+  private static final Object DUMP_LOCK = new Object();
 
   private final PoundProcess pound;
   private final @Nullable HttpServer http;
-  private final ExecutorService answering = Executors.newSingleThreadExecutor();
+  private final ExecutorService httpExecutor = Executors.newSingleThreadExecutor();
 
   /** Returns whether the environment selects the real Pound binary instead of the simulator. */
-  static boolean real() {
+  static boolean usesRealPound() {
     String binary = System.getenv(PoundProcess.REAL_POUND);
     return binary != null && !binary.isBlank();
   }
@@ -49,26 +49,26 @@ final class ServingPound implements AutoCloseable {
    * Starts Pound for the member, with its session socket in the directory that the member's daemon
    * watches.
    */
-  ServingPound(NetworkNamespace host, Member member, Farm farm)
+  ServingPound(NetworkNamespace host, DaemonMember member, Farm farm)
       throws IOException, InterruptedException {
-    if (real()) {
-      pound = host.call(() -> PoundProcess.real(member.directory().resolve("pound"), farm));
+    if (usesRealPound()) {
+      pound = host.call(() -> PoundProcess.startReal(member.directory().resolve("pound"), farm));
       http = null;
     } else {
-      StandInPound standIn =
-          StandInPound.start(
+      PoundSimulatorProcess standIn =
+          PoundSimulatorProcess.start(
               member.directory().resolve("pound"), farm, "--moves-buffer", Boolean.toString(true));
       pound = standIn;
-      http = host.call(() -> serve(standIn));
+      http = host.call(() -> startHttpServer(standIn));
     }
   }
 
-  private HttpServer serve(StandInPound standIn) throws IOException {
+  private HttpServer startHttpServer(PoundSimulatorProcess standIn) throws IOException {
     Farm.Listener listener = standIn.farm().listeners().get(0);
     Farm.Service service = listener.services().get(0);
     HttpServer server =
         HttpServer.create(new InetSocketAddress(listener.address(), listener.port()), BACKLOG);
-    server.setExecutor(answering);
+    server.setExecutor(httpExecutor);
     server.createContext(
         "/",
         exchange -> {
@@ -92,27 +92,27 @@ final class ServingPound implements AutoCloseable {
   }
 
   private static byte[] name(Farm.Backend backend) {
-    return FarmChange.name(backend).getBytes(StandardCharsets.US_ASCII);
+    return FarmChange.backendName(backend).getBytes(StandardCharsets.US_ASCII);
   }
 
   /**
    * Writes the sessions to Pound's session socket, then requests a dump to verify that Pound holds
    * all of them.
    */
-  void fill(List<SyncFrame> sessions) throws IOException {
+  void preloadSessions(List<SyncFrame> sessions) throws IOException {
     String farm = pound.farm().name();
     try (SyncClient client = SyncClient.connect(pound.socket())) {
       ByteArrayOutputStream batch = new ByteArrayOutputStream();
       for (SyncFrame session : sessions) {
-        batch.writeBytes(session.bytes());
+        batch.writeBytes(session.encode());
         if (batch.size() > BATCH_BYTES) {
           client.send(batch.toByteArray());
           batch.reset();
         }
       }
       client.send(batch.toByteArray());
-      synchronized (DUMP) {
-        int held = client.dump(farm, sessions.size(), FILLED, QUIET).size();
+      synchronized (DUMP_LOCK) {
+        int held = client.requestDump(farm, sessions.size(), DUMP_TIMEOUT, QUIET).size();
         if (held != sessions.size()) {
           throw new IOException("Pound holds " + held + " of " + sessions.size() + " sessions");
         }
@@ -126,7 +126,7 @@ final class ServingPound implements AutoCloseable {
     if (http != null) {
       http.stop(0);
     }
-    answering.shutdownNow();
+    httpExecutor.shutdownNow();
     pound.close();
   }
 }

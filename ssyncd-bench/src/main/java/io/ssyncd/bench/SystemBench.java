@@ -3,8 +3,8 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.log.Durability;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.Distribution;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,7 +33,7 @@ public final class SystemBench {
 
   private final Path directory;
   private final ObjectNode out = JSON.createObjectNode();
-  private boolean asItShould = true;
+  private boolean passed = true;
 
   private SystemBench(Path directory) {
     this.directory = directory;
@@ -50,66 +50,77 @@ public final class SystemBench {
     System.out.println(JSON.writerWithDefaultPrettyPrinter().writeValueAsString(bench.out));
     // This is not in a finally block, because a cleanup error would hide the original exception.
     // After a failure, scripts/bench deletes the directory.
-    delete(directory);
-    System.exit(bench.asItShould ? 0 : 1);
+    deleteRecursively(directory);
+    System.exit(bench.passed ? 0 : 1);
   }
 
-  private void run(String which) throws IOException, InterruptedException {
+  private void run(String measurements) throws IOException, InterruptedException {
     out.put("at", Instant.now().toString());
     out.put("cpus", Runtime.getRuntime().availableProcessors());
     out.put("java", Runtime.version().toString());
     out.put("kernel", System.getProperty("os.version"));
     out.put("tls", TLS);
     out.put("durability", DURABILITY.name().toLowerCase(Locale.ROOT));
-    for (String measurement : which.split(",", -1)) {
+    for (String measurement : measurements.split(",", -1)) {
       System.err.println("bench: " + measurement);
       switch (measurement) {
         case "rates" ->
-            new RateRounds(SystemBench::replicating, SystemBench::writing, directory)
-                .run(rounds(5), out("rates"));
+            new ThroughputBenchmark(
+                    SystemBench::clusterWithoutStandbySync,
+                    SystemBench::clusterWithStandbySync,
+                    directory)
+                .run(rounds(5), addResultSection("rates"));
         case "latency" ->
-            new LatencyRounds(SystemBench::writing, directory).run(rounds(5), out("latency"));
-        case "filling" -> new Filling(directory).run(rounds(3), out("filling"));
+            new LatencyBenchmark(SystemBench::clusterWithStandbySync, directory)
+                .run(rounds(5), addResultSection("latency"));
+        case "filling" ->
+            new FileSetInitialSyncBenchmark(directory).run(rounds(3), addResultSection("filling"));
         case "data" -> {
-          new DataCopy(directory).run(rounds(3), out("data"));
-          largeDataset();
+          new DatasetCopyBenchmark(directory).run(rounds(3), addResultSection("data"));
+          runLargeDatasetBenchmark();
         }
-        case "data-large" -> largeDataset();
-        case "growth" -> new Growth(directory).run(out("growth"));
+        case "data-large" -> runLargeDatasetBenchmark();
+        case "growth" -> new SessionScalingBenchmark(directory).run(addResultSection("growth"));
         case "failover" ->
-            asItShould = new Failover(directory).run(sizes("50000"), rounds(3), out("failover"));
+            passed =
+                new FailoverBenchmark(directory)
+                    .run(sizes("50000"), rounds(3), addResultSection("failover"));
         case "upgrade" -> {
           Distribution from = Distribution.in(Path.of(System.getProperty("ssyncd.bench.from")));
-          asItShould = new Upgrade(directory, from).run(sizes("10000")[0], out("upgrade"));
+          passed =
+              new RollingUpgradeBenchmark(directory, from)
+                  .run(sizes("10000")[0], addResultSection("upgrade"));
         }
-        case "parser" -> ParserRates.run(out("parser"));
-        case "recent-sink" -> RecentSinkRates.run(out("recentSink"));
-        case "new-clients" -> NewClients.run(directory, out("newClients"));
-        case "maps" -> MapCosts.run(directory, out("maps"));
-        case "poll" -> PollShare.run(directory, out("poll"));
+        case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
+        case "recent-sink" -> RecentSinkRates.run(addResultSection("recentSink"));
+        case "new-clients" ->
+            RecentDetectionBenchmark.run(directory, addResultSection("newClients"));
+        case "maps" -> NftMapBenchmark.run(directory, addResultSection("maps"));
+        case "poll" -> RecentPollingCpuBenchmark.run(directory, addResultSection("poll"));
         default -> throw new IllegalArgumentException("no measurement " + measurement);
       }
     }
   }
 
-  private void largeDataset() throws IOException {
-    LargeDataset.run(directory, sizes("100000")[0], rounds(1), out("dataLarge"));
+  private void runLargeDatasetBenchmark() throws IOException {
+    LargeDatasetBenchmark.run(
+        directory, sizes("100000")[0], rounds(1), addResultSection("dataLarge"));
   }
 
-  private ObjectNode out(String name) {
+  private ObjectNode addResultSection(String name) {
     return out.putObject(name);
   }
 
-  private static int rounds(int otherwise) {
-    return Integer.getInteger("ssyncd.bench.rounds", otherwise);
+  private static int rounds(int defaultValue) {
+    return Integer.getInteger("ssyncd.bench.rounds", defaultValue);
   }
 
   /**
    * Returns the sizes to benchmark, from the property {@code ssyncd.bench.sizes}. A size is a
    * number of sessions, or of files in a dataset.
    */
-  static int[] sizes(String otherwise) {
-    return Arrays.stream(System.getProperty("ssyncd.bench.sizes", otherwise).split(",", -1))
+  static int[] sizes(String defaultValue) {
+    return Arrays.stream(System.getProperty("ssyncd.bench.sizes", defaultValue).split(",", -1))
         .mapToInt(Integer::parseInt)
         .toArray();
   }
@@ -119,32 +130,33 @@ public final class SystemBench {
    * production. The test kit's default is not to fsync.
    */
   static ClusterSpec spec(Path directory) {
-    ClusterSpec spec = ClusterSpec.in(directory).line("cluster.durability = " + DURABILITY);
+    ClusterSpec spec =
+        ClusterSpec.in(directory).addConfigLine("cluster.durability = " + DURABILITY);
     return TLS ? spec.tls() : spec;
   }
 
   /** Builds a cluster whose standbys write sessions to Pound only on promotion. */
-  private static Cluster replicating(Path directory) {
-    return three(directory).writtenOnPromotion().build();
+  private static DaemonCluster clusterWithoutStandbySync(Path directory) {
+    return threeMemberSpec(directory).disableStandbySync().build();
   }
 
   /**
    * Builds a cluster whose standbys continuously write sessions to simulated Pounds that are as
    * slow as real ones.
    */
-  private static Cluster writing(Path directory) {
-    return three(directory).slowPounds().build();
+  private static DaemonCluster clusterWithStandbySync(Path directory) {
+    return threeMemberSpec(directory).slowPounds().build();
   }
 
   /**
    * Returns the specification of a three-member cluster with one farm and the production election
    * timeout.
    */
-  static ClusterSpec three(Path directory) {
+  static ClusterSpec threeMemberSpec(Path directory) {
     return spec(directory).defaultElectionTimeout().farm(FARM, "4x86400");
   }
 
-  static void delete(Path directory) throws IOException {
+  static void deleteRecursively(Path directory) throws IOException {
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(file);

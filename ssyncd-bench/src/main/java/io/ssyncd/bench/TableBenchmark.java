@@ -60,7 +60,7 @@ public class TableBenchmark {
    * The byte offset of the sequence number in an encoded batch. It follows the version, the type,
    * the member name "lb1" and the epoch.
    */
-  private static final int SEQUENCE_AT = 1 + 1 + 1 + 3 + 8;
+  private static final int SEQUENCE_OFFSET = 1 + 1 + 1 + 3 + 8;
 
   private static final Scope FARM = Scope.farm("f1");
 
@@ -82,7 +82,7 @@ public class TableBenchmark {
   private final BatchBuilder builder = new BatchBuilder();
   private final Interner interner = new Interner();
   private final List<byte[]> batches = new ArrayList<>();
-  private final List<Mutation> some = new ArrayList<>();
+  private final List<Mutation> sampleMutations = new ArrayList<>();
   private final SessionTable table = new SessionTable();
   private byte[] batch = {};
   private byte[] snapshot = {};
@@ -101,33 +101,33 @@ public class TableBenchmark {
       random.nextBytes(key);
       keys.add(Bytes.of(key));
     }
-    open();
+    openEpoch();
     for (int from = 0; from < RECORDS; from += BATCH) {
       int first = from;
       apply(i -> keys.get(Math.min(first + i, RECORDS - 1)));
     }
     for (int i = 0; i < BATCH; i++) {
-      some.add(put(keys.get(i)));
+      sampleMutations.add(createPut(keys.get(i)));
     }
-    some.forEach(builder::add);
+    sampleMutations.forEach(builder::add);
     batch = builder.encode("lb1", epoch, 1);
     for (int i = 0; i < 2 * RECORDS / BATCH; i++) {
       builder.clear();
       for (int j = 0; j < BATCH; j++) {
-        builder.add(put(keys.get(random.nextInt(RECORDS))));
+        builder.add(createPut(keys.get(random.nextInt(RECORDS))));
       }
       batches.add(builder.encode("lb1", epoch, 1));
     }
     snapshot = writeSnapshot().toByteArray();
   }
 
-  private void open() {
+  private void openEpoch() {
     epoch = ++index;
     sequence = 0;
     table.apply(epoch, EntryCodec.encode(new Entry.Open("lb1", new UUID(0, epoch))));
   }
 
-  private Mutation put(Bytes key) {
+  private Mutation createPut(Bytes key) {
     if (key.length() == IPV4_BYTES) {
       long[] stampsMs = new long[STAMPS];
       Arrays.fill(stampsMs, random.nextLong());
@@ -142,12 +142,12 @@ public class TableBenchmark {
   private Outcome apply(IntFunction<Bytes> keyOf) {
     builder.clear();
     for (int i = 0; i < BATCH; i++) {
-      builder.add(put(keyOf.apply(i)));
+      builder.add(createPut(keyOf.apply(i)));
     }
-    return applied(builder.encode("lb1", epoch, ++sequence));
+    return applyOrThrow(builder.encode("lb1", epoch, ++sequence));
   }
 
-  private Outcome applied(byte[] entry) {
+  private Outcome applyOrThrow(byte[] entry) {
     Outcome outcome = table.apply(++index, entry);
     if (outcome != Outcome.APPLIED) {
       throw new IllegalStateException("a batch was not applied: " + outcome);
@@ -160,7 +160,7 @@ public class TableBenchmark {
   @OperationsPerInvocation(BATCH)
   public byte[] encode() {
     builder.clear();
-    some.forEach(builder::add);
+    sampleMutations.forEach(builder::add);
     return builder.encode("lb1", epoch, 1);
   }
 
@@ -183,8 +183,8 @@ public class TableBenchmark {
   @OperationsPerInvocation(BATCH)
   public Outcome applyRefreshes() {
     byte[] entry = batches.get((int) (++sequence % batches.size()));
-    ByteBuffer.wrap(entry).putLong(SEQUENCE_AT, sequence);
-    return applied(entry);
+    ByteBuffer.wrap(entry).putLong(SEQUENCE_OFFSET, sequence);
+    return applyOrThrow(entry);
   }
 
   /** Measures obtaining the checksum of the replicated state, which {@code status} reports. */

@@ -29,10 +29,10 @@ public final class JournalPriority extends ClassicConverter {
    * @param journalStream the journal connection as {@code DEVICE:INODE}; null outside systemd
    */
   JournalPriority(@Nullable String journalStream, Path standardError) {
-    journal = journalStream != null && identifies(journalStream, standardError);
+    journal = journalStream != null && isJournalStream(journalStream, standardError);
   }
 
-  private boolean identifies(String journalStream, Path stream) {
+  private boolean isJournalStream(String journalStream, Path stream) {
     try {
       Map<String, Object> ids = Files.readAttributes(stream, "unix:dev,ino");
       return journalStream.equals(ids.get("dev") + ":" + ids.get("ino"));

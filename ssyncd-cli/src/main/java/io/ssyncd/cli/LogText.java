@@ -13,15 +13,18 @@ import java.util.stream.Collectors;
 public final class LogText extends ThrowableProxyConverter {
   @Override
   public String convert(ILoggingEvent event) {
-    StringBuilder text = new StringBuilder(shown(String.valueOf(event.getFormattedMessage())));
-    super.convert(event).lines().forEach(line -> text.append("\n\t").append(shown(line)));
+    StringBuilder text =
+        new StringBuilder(escapeExceptTabs(String.valueOf(event.getFormattedMessage())));
+    super.convert(event)
+        .lines()
+        .forEach(line -> text.append("\n\t").append(escapeExceptTabs(line)));
     return text.toString();
   }
 
   /** Escapes control characters except tabs, which are harmless and occur in stack traces. */
-  private static String shown(String text) {
+  private static String escapeExceptTabs(String text) {
     return Arrays.stream(text.split("\t", -1))
-        .map(Foreign::shown)
+        .map(TerminalEscaper::escape)
         .collect(Collectors.joining("\t"));
   }
 }

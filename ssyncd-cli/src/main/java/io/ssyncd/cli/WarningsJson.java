@@ -15,14 +15,14 @@ public final class WarningsJson {
   private WarningsJson() {}
 
   /** Encodes the warnings in their order. */
-  public static ArrayNode of(List<Warning> warnings) {
+  public static ArrayNode encode(List<Warning> warnings) {
     ArrayNode list = JsonNodeFactory.instance.arrayNode();
-    warnings.forEach(warning -> list.add(of(warning)));
+    warnings.forEach(warning -> list.add(encode(warning)));
     return list;
   }
 
   /** Encodes one warning, with the severity and advice from the catalogue. */
-  public static ObjectNode of(Warning warning) {
+  public static ObjectNode encode(Warning warning) {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
     node.put("code", warning.code());
     node.put("text", warning.text());

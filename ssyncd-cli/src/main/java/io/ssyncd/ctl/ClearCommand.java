@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ClearResponse;
 import java.util.List;
 import java.util.Map;
@@ -34,12 +34,12 @@ final class ClearCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft",
-      converter = KindWord.class,
-      completionCandidates = KindWord.class,
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
       description =
           "What to delete: Pound sessions (http), xt_recent entries (recent) or nftables map"
               + " elements (nft).")
-  private String kind = KindWord.HTTP;
+  private String kind = RecordKindArgument.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -49,9 +49,9 @@ final class ClearCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Optional<String> name = ScopeArgument.of(scope, kind);
-    Nouns nouns = Nouns.of(kind);
-    String where = name.map(one -> nouns.scope() + " " + one).orElse(nouns.all());
+    Optional<String> name = ScopeArgument.parse(scope, kind);
+    RecordKindLabels nouns = RecordKindLabels.of(kind);
+    String where = name.map(one -> nouns.scope() + " " + one).orElse(nouns.allScopesLabel());
     String what = "the " + nouns.records() + " of " + where;
     if (!yes
         && !context.confirm(
@@ -60,25 +60,25 @@ final class ClearCommand extends BaseCommand {
     }
     ObjectNode request = CliContext.newRequest("clear").put("kind", kind);
     name.ifPresent(n -> request.put("scope", n));
-    Answer answer = context.send(request);
+    DaemonResponse response = context.sendRequestWithFile(request);
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
+      context.printVersionedJson(response.result());
     } else {
       context.err().println("Cleared " + what + ".");
       for (Map.Entry<String, Long> table :
-          new ClearResponse(answer.result()).emptied().entrySet()) {
+          new ClearResponse(response.result()).emptied().entrySet()) {
         context
             .err()
             .println(
                 nouns.scope()
                     + " "
-                    + Foreign.shown(table.getKey())
+                    + TerminalEscaper.escape(table.getKey())
                     + ": "
                     + table.getValue()
                     + " "
                     + nouns.cleared());
       }
     }
-    return answer.exit();
+    return response.exitCode();
   }
 }

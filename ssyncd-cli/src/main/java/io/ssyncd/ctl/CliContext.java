@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ProgressItem;
 import io.ssyncd.cli.response.SearchResponse;
 import java.io.PrintStream;
@@ -77,13 +77,14 @@ final class CliContext {
   }
 
   /** Sends a request and waits for its result. Streamed items are discarded. */
-  Answer send(ObjectNode request) throws ControlException {
-    return send(request, item -> {});
+  DaemonResponse sendRequestWithFile(ObjectNode request) throws ControlException {
+    return sendRequestWithFile(request, item -> {});
   }
 
   /** Sends a request, and passes each streamed item to {@code items} on the calling thread. */
-  Answer send(ObjectNode request, ControlClient.Items items) throws ControlException {
-    return ControlClient.ask(socket, request, TIMEOUT, items);
+  DaemonResponse sendRequestWithFile(ObjectNode request, ControlClient.ItemListener items)
+      throws ControlException {
+    return ControlClient.sendRequest(socket, request, TIMEOUT, items);
   }
 
   /**
@@ -91,29 +92,30 @@ final class CliContext {
    *
    * @param activity the label of the progress line
    */
-  Answer sendLongRunning(ObjectNode request, String activity) throws ControlException {
-    try (Progress unused = progress(activity)) {
-      return ControlClient.ask(socket, request, LONG_TIMEOUT, item -> {});
+  DaemonResponse sendLongRunning(ObjectNode request, String activity) throws ControlException {
+    try (TerminalProgressLine unused = startProgress(activity)) {
+      return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, item -> {});
     }
   }
 
   /** Sends a request, and shows the steps that the daemon streams on the progress line. */
-  Answer sendWithProgress(ObjectNode request, String activity) throws ControlException {
-    try (Progress progress = progress(activity)) {
-      return send(request, item -> progress.at(new ProgressItem(item).step()));
+  DaemonResponse sendWithProgress(ObjectNode request, String activity) throws ControlException {
+    try (TerminalProgressLine progress = startProgress(activity)) {
+      return sendRequestWithFile(
+          request, item -> progress.setDetail(new ProgressItem(item).step()));
     }
   }
 
   /** Sends a long-running request, followed by the content of the file {@code body}. */
-  Answer upload(ObjectNode request, Path body, String activity) throws ControlException {
-    try (Progress unused = progress(activity)) {
-      return ControlClient.ask(socket, request, LONG_TIMEOUT, body, item -> {});
+  DaemonResponse upload(ObjectNode request, Path body, String activity) throws ControlException {
+    try (TerminalProgressLine unused = startProgress(activity)) {
+      return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, body, item -> {});
     }
   }
 
   /** Starts a progress line, which is visible only on a terminal. The caller must close it. */
-  Progress progress(String activity) {
-    return new Progress(err, terminal, activity);
+  TerminalProgressLine startProgress(String activity) {
+    return new TerminalProgressLine(err, terminal, activity);
   }
 
   /**
@@ -122,7 +124,7 @@ final class CliContext {
    * @param cancellation the message to print if the operator declines
    */
   boolean confirm(String question, String cancellation) {
-    boolean confirmed = Question.agreed(question, err);
+    boolean confirmed = ConfirmationPrompt.confirm(question, err);
     if (!confirmed) {
       err.println(cancellation);
     }
@@ -135,13 +137,13 @@ final class CliContext {
    * @param renderer produces the text format
    * @return the exit code of the response
    */
-  int print(Answer answer, Function<JsonNode, String> renderer) {
+  int print(DaemonResponse answer, Function<JsonNode, String> renderer) {
     if (isJson()) {
       printJson(answer.result());
     } else {
       printUtf8(renderer.apply(answer.result()));
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 
   void printBytes(byte[] bytes) {
@@ -165,16 +167,16 @@ final class CliContext {
   }
 
   /** Prints the legacy tool's wording for scripts, or the plain wording for people. */
-  void printLegacyOrPlain(String legacy, String plain) {
+  void printLegacyOrPlain(String legacy, String terminalText) {
     if (isInteractive()) {
-      printUtf8(plain + "\n");
+      printUtf8(terminalText + "\n");
     } else {
       printLegacy(legacy);
     }
   }
 
   void printJson(ObjectNode document) {
-    printUtf8(JsonText.of(document) + "\n");
+    printUtf8(JsonText.serialize(document) + "\n");
   }
 
   /** Adds the format version to a document that the daemon sends without one, and prints it. */
@@ -209,6 +211,8 @@ final class CliContext {
     }
     // The message may quote untrusted text from peers, a legacy master or pound.cfg.
     String text = String.valueOf(failure.getMessage());
-    err.println("ssyncdctl: " + text.lines().map(Foreign::shown).collect(Collectors.joining("\n")));
+    err.println(
+        "ssyncdctl: "
+            + text.lines().map(TerminalEscaper::escape).collect(Collectors.joining("\n")));
   }
 }

@@ -2,8 +2,8 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.ReplyLine;
-import io.ssyncd.daemon.control.Exit;
-import io.ssyncd.daemon.control.Role;
+import io.ssyncd.daemon.control.ControlAccessRole;
+import io.ssyncd.daemon.control.ExitCode;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -28,37 +28,38 @@ final class ControlClient {
   private ControlClient() {}
 
   /** Receives the items of a streamed response as they arrive. */
-  interface Items {
-    void take(ObjectNode item);
+  interface ItemListener {
+    void onItem(ObjectNode item);
 
     /**
      * Called after the request has been sent.
      *
-     * @param enough lets any thread stop the stream of items early
+     * @param stopper lets any thread stop the stream of items early
      */
-    default void asked(Enough enough) {}
+    default void onRequestSent(StreamStopper stopper) {}
   }
 
   /** Stops the stream of response items early. */
-  interface Enough {
+  interface StreamStopper {
     /**
      * Requests the daemon to send no more items. The final result still arrives.
      *
      * @throws IOException if the connection to the daemon is closed
      */
-    void say() throws IOException;
+    void stop() throws IOException;
   }
 
   /**
    * Sends a request and returns the response. If the daemon is still starting, waits until it
    * listens.
    *
-   * @param patience how long the daemon may stay silent, for example while suspended, before the
+   * @param idleTimeout how long the daemon may stay silent, for example while suspended, before the
    *     request fails
    */
-  static Answer ask(Path socket, ObjectNode request, Duration patience, Items items)
+  static DaemonResponse sendRequest(
+      Path socket, ObjectNode request, Duration idleTimeout, ItemListener items)
       throws ControlException {
-    return ask(socket, request, patience, null, items);
+    return sendRequest(socket, request, idleTimeout, null, items);
   }
 
   /**
@@ -66,71 +67,82 @@ final class ControlClient {
    *
    * @param body a file to send after the request; null for none
    */
-  static Answer ask(
-      Path socket, ObjectNode request, Duration patience, @Nullable Path body, Items items)
+  static DaemonResponse sendRequest(
+      Path socket,
+      ObjectNode request,
+      Duration idleTimeout,
+      @Nullable Path body,
+      ItemListener items)
       throws ControlException {
-    StartingDaemon starting = new StartingDaemon(StartingDaemon.MOST);
+    DaemonStartupWait starting = new DaemonStartupWait(DaemonStartupWait.MAX_STARTUP_TIME);
     while (true) {
       try {
-        return askNow(socket, request, patience, body, items);
+        return sendRequestOnce(socket, request, idleTimeout, body, items);
       } catch (ControlException e) {
-        if (!e.code().equals(ControlException.NOT_RUNNING) || !starting.awaited()) {
+        if (!e.code().equals(ControlException.NOT_RUNNING) || !starting.pauseIfDaemonIsStarting()) {
           throw e;
         }
       }
     }
   }
 
-  private static Answer askNow(
-      Path socket, ObjectNode request, Duration patience, @Nullable Path body, Items items)
+  private static DaemonResponse sendRequestOnce(
+      Path socket,
+      ObjectNode request,
+      Duration idleTimeout,
+      @Nullable Path body,
+      ItemListener items)
       throws ControlException {
     try (SocketChannel channel = open();
-        Patience silence = new Patience(channel, patience)) {
+        IdleTimeout idleTimer = new IdleTimeout(channel, idleTimeout)) {
       try {
         connect(channel, socket);
         ByteBuffer line =
-            ByteBuffer.wrap((JsonText.of(request) + "\n").getBytes(StandardCharsets.UTF_8));
+            ByteBuffer.wrap((JsonText.serialize(request) + "\n").getBytes(StandardCharsets.UTF_8));
         while (line.hasRemaining()) {
           channel.write(line);
         }
         if (body != null) {
-          send(body, channel, silence);
+          sendBody(body, channel, idleTimer);
         }
-        items.asked(() -> channel.write(ByteBuffer.wrap(new byte[] {'\n'})));
-        return reply(
+        items.onRequestSent(() -> channel.write(ByteBuffer.wrap(new byte[] {'\n'})));
+        return readResponse(
             new BufferedReader(Channels.newReader(channel, StandardCharsets.UTF_8)),
-            silence,
+            idleTimer,
             items);
       } catch (IOException e) {
-        if (silence.isOver()) {
+        if (idleTimer.hasExpired()) {
           throw new ControlException(
-              Exit.TRY_AGAIN,
+              ExitCode.TRY_AGAIN,
               "no-answer",
               "ssyncd is running, but did not respond on "
                   + socket
                   + " within "
-                  + patience.toSeconds()
+                  + idleTimeout.toSeconds()
                   + " s.");
         }
         throw new ControlException(
-            Exit.ABSENT,
+            ExitCode.ABSENT,
             "broken-off",
-            "The connection to ssyncd on " + socket + " failed: " + IoReason.of(e) + ".");
+            "The connection to ssyncd on " + socket + " failed: " + IoErrorText.of(e) + ".");
       }
     } catch (IOException e) {
       throw new ControlException(
-          Exit.INTERNAL, "no-socket", "Cannot create a Unix socket: " + IoReason.of(e) + ".");
+          ExitCode.INTERNAL,
+          "no-socket",
+          "Cannot create a Unix socket: " + IoErrorText.of(e) + ".");
     }
   }
 
-  private static void send(Path body, SocketChannel to, Patience silence) throws IOException {
+  private static void sendBody(Path body, SocketChannel to, IdleTimeout idleTimer)
+      throws IOException {
     ByteBuffer chunk = ByteBuffer.allocate(BODY_CHUNK_BYTES);
     try (FileChannel from = FileChannel.open(body, StandardOpenOption.READ)) {
       while (from.read(chunk.clear()) >= 0) {
         chunk.flip();
         while (chunk.hasRemaining()) {
           to.write(chunk);
-          silence.heard();
+          idleTimer.reset();
         }
       }
     }
@@ -141,20 +153,21 @@ final class ControlClient {
     return SocketChannel.open(StandardProtocolFamily.UNIX);
   }
 
-  private static Answer reply(BufferedReader lines, Patience silence, Items items)
+  private static DaemonResponse readResponse(
+      BufferedReader lines, IdleTimeout idleTimer, ItemListener items)
       throws IOException, ControlException {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-      silence.heard();
-      ReplyLine reply = new ReplyLine(JsonText.read(line));
+      idleTimer.reset();
+      ReplyLine reply = new ReplyLine(JsonText.parse(line));
       ObjectNode item = reply.item();
       if (item != null) {
-        items.take(item);
+        items.onItem(item);
       } else if (reply.hasError()) {
         throw new ControlException(
-            reply.exitOr(Exit.INTERNAL), ControlException.REFUSED, reply.error());
+            reply.exitOr(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
       } else {
 
-        return new Answer(reply.exitOr(Exit.INTERNAL), reply.result());
+        return new DaemonResponse(reply.exitOr(ExitCode.INTERNAL), reply.result());
       }
     }
     throw new IOException("the daemon closed the connection before its response was complete");
@@ -163,14 +176,14 @@ final class ControlClient {
   private static void connect(SocketChannel channel, Path socket)
       throws ControlException, IOException {
     try {
-      channel.connect(UnixDomainSocketAddress.of(Role.best(socket)));
+      channel.connect(UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedSocket(socket)));
     } catch (AsynchronousCloseException e) {
       throw e;
     } catch (IOException | IllegalArgumentException e) {
       String reason = String.valueOf(e.getMessage());
       if (reason.toLowerCase(Locale.ROOT).contains("permission denied")) {
         throw new ControlException(
-            Exit.NO_PERMISSION,
+            ExitCode.NO_PERMISSION,
             "no-permission",
             "Permission denied for "
                 + socket
@@ -179,7 +192,7 @@ final class ControlClient {
       }
       String why = Files.exists(socket) ? "accepts no connections" : "does not exist";
       throw new ControlException(
-          Exit.ABSENT,
+          ExitCode.ABSENT,
           ControlException.NOT_RUNNING,
           "ssyncd is not running here: the control socket " + socket + " " + why + ".");
     }

@@ -10,17 +10,17 @@ final class ControlException extends Exception {
   /** The error code for a request that the daemon rejected. */
   static final String REFUSED = "refused";
 
-  private final int exit;
+  private final int exitCode;
   private final String code;
 
-  ControlException(int exit, String code, String message) {
+  ControlException(int exitCode, String code, String message) {
     super(message);
-    this.exit = exit;
+    this.exitCode = exitCode;
     this.code = code;
   }
 
-  int exit() {
-    return exit;
+  int exitCode() {
+    return exitCode;
   }
 
   /** Returns the machine-readable error code for the JSON output. */

@@ -28,12 +28,12 @@ final class CountCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft",
-      converter = KindWord.class,
-      completionCandidates = KindWord.class,
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
       description =
           "What to count: Pound sessions (http), xt_recent entries (recent) or nftables map"
               + " elements (nft).")
-  private String kind = KindWord.HTTP;
+  private String kind = RecordKindArgument.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -41,13 +41,15 @@ final class CountCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("count").put("kind", kind);
-    Optional<String> name = ScopeArgument.of(scope, kind);
+    Optional<String> name = ScopeArgument.parse(scope, kind);
     name.ifPresent(one -> request.put("scope", one));
     ItemPrinter plain =
-        context.isJson() ? new ItemPrinter.Json(context) : OldPrinter.count(context);
-    ItemPrinter printer = Nothing.said(context, kind, name, plain);
-    Answer answer = context.send(request, printer::item);
-    printer.end();
-    return answer.exit();
+        context.isJson()
+            ? new ItemPrinter.Json(context)
+            : LegacyItemPrinter.forCountCommand(context);
+    ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kind, name, plain);
+    DaemonResponse response = context.sendRequestWithFile(request, printer::printItem);
+    printer.finish();
+    return response.exitCode();
   }
 }

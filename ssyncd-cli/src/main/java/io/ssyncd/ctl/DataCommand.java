@@ -20,15 +20,15 @@ final class DataCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    return status(context, "");
+    return printStatus(context, "");
   }
 
   /**
    * Prints the status of a dataset, or of all datasets if the name is empty. Returns the exit code.
    */
-  static int status(CliContext context, String set) throws ControlException {
+  static int printStatus(CliContext context, String set) throws ControlException {
     return context.print(
-        context.send(CliContext.newRequest("data-status").put("set", set)),
-        json -> DataText.status(new DataStatusResponse(json)));
+        context.sendRequestWithFile(CliContext.newRequest("data-status").put("set", set)),
+        json -> DatasetText.formatStatus(new DataStatusResponse(json)));
   }
 }

@@ -47,6 +47,6 @@ final class DataDropCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-drop").put("name", name).put("dryRun", dryRun);
     return context.print(
         context.sendWithProgress(request, "dropping " + name),
-        json -> DataText.dropped(new DataActionResponse(json)));
+        json -> DatasetText.formatDropResult(new DataActionResponse(json)));
   }
 }

@@ -28,7 +28,7 @@ final class DataPullCommand extends BaseCommand {
     return context.print(
         context.sendWithProgress(request, "pulling " + set),
         json ->
-            DataText.reached(
+            DatasetText.formatGenerationResult(
                 new DataActionResponse(json),
                 "this member's replica is now at snapshot generation"));
   }

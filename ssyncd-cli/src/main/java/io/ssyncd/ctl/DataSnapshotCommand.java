@@ -30,7 +30,7 @@ final class DataSnapshotCommand extends BaseCommand {
     return context.print(
         context.sendWithProgress(request, "taking a snapshot of " + set),
         json ->
-            DataText.reached(
+            DatasetText.formatGenerationResult(
                 new DataActionResponse(json), "the newest snapshot of the dataset is"));
   }
 }

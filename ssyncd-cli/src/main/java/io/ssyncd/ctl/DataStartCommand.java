@@ -41,7 +41,7 @@ final class DataStartCommand extends BaseCommand {
     return context.print(
         context.sendWithProgress(request, "starting " + set),
         json ->
-            DataText.reached(
+            DatasetText.formatGenerationResult(
                 new DataActionResponse(json),
                 "the dataset is now live (writable) on this member; replication starts from"
                     + " snapshot"));

@@ -30,6 +30,6 @@ final class DataStatusCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    return DataCommand.status(context, set);
+    return DataCommand.printStatus(context, set);
   }
 }

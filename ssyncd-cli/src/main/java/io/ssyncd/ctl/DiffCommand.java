@@ -44,7 +44,7 @@ final class DiffCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("diff").put("first", first).put("second", second);
-    Answer answer = context.sendLongRunning(request.put("limit", limit), "comparing");
-    return context.print(answer, json -> DiffText.of(new DiffResponse(json)));
+    DaemonResponse response = context.sendLongRunning(request.put("limit", limit), "comparing");
+    return context.print(response, json -> DiffText.format(new DiffResponse(json)));
   }
 }

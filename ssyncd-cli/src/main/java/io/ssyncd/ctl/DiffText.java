@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
-import io.ssyncd.cli.PlaceText;
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.DiffResponse;
 import io.ssyncd.cli.response.DiffResponse.RecordPair;
 import io.ssyncd.cli.response.DiffResponse.ScopeDiff;
@@ -12,65 +12,67 @@ import java.time.Instant;
 final class DiffText {
   private DiffText() {}
 
-  static String of(DiffResponse diff) {
+  static String format(DiffResponse diff) {
     StringBuilder out = new StringBuilder();
-    String first = Foreign.shown(diff.firstMember());
-    String second = Foreign.shown(diff.secondMember());
-    line(
+    String first = TerminalEscaper.escape(diff.firstMember());
+    String second = TerminalEscaper.escape(diff.secondMember());
+    appendLine(
         out,
         "Comparison at log index %d of %s and %s: %s",
         diff.index(),
         first,
         second,
         diff.result());
-    line(out, "");
-    line(out, "%-8s %-26s %12s %12s  %s", "KIND", FeedsText.HEADING, first, second, "RESULT");
+    appendLine(out, "");
+    appendLine(out, "%-8s %-26s %12s %12s  %s", "KIND", FeedsText.HEADING, first, second, "RESULT");
     for (ScopeDiff scope : diff.scopes()) {
-      line(
+      appendLine(
           out,
           "%-8s %-26s %12d %12d  %s",
           scope.kind(),
-          Foreign.shown(scope.scope()),
+          TerminalEscaper.escape(scope.scope()),
           scope.firstCount(),
           scope.secondCount(),
           scope.result());
     }
     for (String rest : diff.rest()) {
-      line(out, "%s", Foreign.shown(rest));
+      appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.records()) {
       RecordView one = record.first();
       RecordView two = record.second();
-      line(out, "");
-      line(out, "%s", where(one.isNull() ? two : one));
-      line(out, "  %s: %s", first, what(one));
-      line(out, "  %s: %s", second, what(two));
+      appendLine(out, "");
+      appendLine(out, "%s", formatRecordKey(one.isNull() ? two : one));
+      appendLine(out, "  %s: %s", first, formatRecordValue(one));
+      appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
     if (diff.more()) {
-      line(out, "");
-      line(out, "More records differ. Raise --limit to list them.");
+      appendLine(out, "");
+      appendLine(out, "More records differ. Raise --limit to list them.");
     }
     return out.toString();
   }
 
-  private static String where(RecordView record) {
-    String scope = record.kind() + " " + Foreign.shown(record.scope()) + ": ";
+  private static String formatRecordKey(RecordView record) {
+    String scope = record.kind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
     if (!record.hasKey()) {
       return scope + record.address();
     }
     String name = record.hasName() ? ", session " + record.name() : "";
     return scope
-        + (record.hasListener() ? Foreign.shown(PlaceText.of(record)) + name + ", " : "")
+        + (record.hasListener()
+            ? TerminalEscaper.escape(SessionLocationText.describe(record)) + name + ", "
+            : "")
         + "key "
-        + (record.hasVisibleKey() ? Foreign.shown(record.key()) : "(not shown)");
+        + (record.hasVisibleKey() ? TerminalEscaper.escape(record.key()) : "(not shown)");
   }
 
-  private static String what(RecordView record) {
+  private static String formatRecordValue(RecordView record) {
     if (record.isNull()) {
       return "-";
     }
     if (record.hasText()) {
-      return Foreign.shown(record.text());
+      return TerminalEscaper.escape(record.text());
     }
     if (record.hasStampsMs()) {
       return "ttl "
@@ -81,12 +83,12 @@ final class DiffText {
           + Instant.ofEpochMilli(record.lastSeenMs());
     }
     return "backend "
-        + Foreign.shown(PlaceText.backendOfService(record))
+        + TerminalEscaper.escape(SessionLocationText.backendLabelWithAvailability(record))
         + ", last access "
         + Instant.ofEpochMilli(record.lastAccessMs());
   }
 
-  private static void line(StringBuilder out, String format, Object... values) {
+  private static void appendLine(StringBuilder out, String format, Object... values) {
     out.append(String.format(format, values).stripTrailing()).append('\n');
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.DigestResponse;
 import io.ssyncd.cli.response.DigestResponse.MemberDigest;
 import io.ssyncd.cli.response.DigestResponse.ScopeDigests;
@@ -35,18 +35,19 @@ final class DigestCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Answer answer = context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
-    return context.print(answer, json -> DigestCommand.text(new DigestResponse(json)));
+    DaemonResponse response =
+        context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
+    return context.print(response, json -> DigestCommand.formatReport(new DigestResponse(json)));
   }
 
-  static String text(DigestResponse report) {
+  static String formatReport(DigestResponse report) {
     StringBuilder out = new StringBuilder();
     out.append("Comparison at log index ").append(report.index()).append(": ");
-    out.append(Foreign.shown(report.result())).append("\n\n");
-    line(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    row(out, "all", "", report.members());
+    out.append(TerminalEscaper.escape(report.result())).append("\n\n");
+    appendLine(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
+    appendRow(out, "all", "", report.members());
     for (ScopeDigests scope : report.scopes()) {
-      row(out, scope.kind(), Foreign.shown(scope.scope()), scope.members());
+      appendRow(out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.members());
     }
     return out.toString();
   }
@@ -55,40 +56,44 @@ final class DigestCommand extends BaseCommand {
    * Appends a row with the majority's record count and digest, followed by the members grouped by
    * comparison result.
    */
-  private static void row(
+  private static void appendRow(
       StringBuilder out, String kind, String scope, List<MemberDigest> members) {
-    MemberDigest right = null;
+    MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();
     for (MemberDigest member : members) {
       String result = member.result();
-      right = right == null && result.equals("equal") ? member : right;
+      agreeingMember = agreeingMember == null && result.equals("equal") ? member : agreeingMember;
       byResult
           .computeIfAbsent(result, unused -> new ArrayList<>())
-          .add(Foreign.shown(member.name()) + (isOff(member) ? held(member) : ""));
+          .add(
+              TerminalEscaper.escape(member.name())
+                  + (hasDifferentDigest(member) ? formatMemberDigest(member) : ""));
     }
     String results =
         byResult.entrySet().stream()
             .map(each -> each.getKey() + ": " + String.join(", ", each.getValue()))
             .collect(Collectors.joining("; "));
-    line(
+    appendLine(
         out,
         kind,
         scope,
-        right != null && right.hasRecords() ? Long.toString(right.records()) : "",
-        right != null && right.hasDigest() ? right.digest() : "-",
+        agreeingMember != null && agreeingMember.hasRecords()
+            ? Long.toString(agreeingMember.records())
+            : "",
+        agreeingMember != null && agreeingMember.hasDigest() ? agreeingMember.digest() : "-",
         results);
   }
 
-  private static boolean isOff(MemberDigest member) {
+  private static boolean hasDifferentDigest(MemberDigest member) {
     return member.result().equals("differs");
   }
 
-  private static String held(MemberDigest member) {
+  private static String formatMemberDigest(MemberDigest member) {
     String records = member.hasRecords() ? member.records() + " records, " : "";
     return " (" + records + member.digest() + ")";
   }
 
-  private static void line(StringBuilder out, Object... columns) {
+  private static void appendLine(StringBuilder out, Object... columns) {
     out.append(String.format(ROW, columns).stripTrailing()).append('\n');
   }
 }

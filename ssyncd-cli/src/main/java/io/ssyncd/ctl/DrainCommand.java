@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.HandoverResponse;
 import java.time.Duration;
 import picocli.CommandLine.Command;
@@ -38,7 +38,7 @@ final class DrainCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      converter = Span.class,
+      converter = DurationArgument.class,
       description =
           "How long to wait for another member to take over, such as 5m (default:"
               + " ${DEFAULT-VALUE}).")
@@ -50,14 +50,14 @@ final class DrainCommand extends BaseCommand {
         CliContext.newRequest("drain")
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
-    Answer answer = context.sendWithProgress(request, "draining");
-    HandoverResponse handover = new HandoverResponse(answer.result());
-    DaemonEnd.await(context, handover);
+    DaemonResponse response = context.sendWithProgress(request, "draining");
+    HandoverResponse handover = new HandoverResponse(response.result());
+    DaemonExitWaiter.awaitExit(context, handover);
     if (context.isJson()) {
-      context.printJson(answer.result());
+      context.printJson(response.result());
     } else if (handover.hasSuccessor()) {
       context.printUtf8(
-          Foreign.shown(handover.successor())
+          TerminalEscaper.escape(handover.successor())
               + " is serving. The daemon on this host is shutting down.\n");
     } else {
       context.printUtf8(
@@ -65,8 +65,8 @@ final class DrainCommand extends BaseCommand {
               + "No other member has confirmed that it took over.\n");
     }
     if (handover.hasForced()) {
-      context.err().println(Foreign.shown(handover.forced()));
+      context.err().println(TerminalEscaper.escape(handover.forced()));
     }
-    return answer.exit();
+    return response.exitCode();
   }
 }

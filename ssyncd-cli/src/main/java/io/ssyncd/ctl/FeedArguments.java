@@ -20,10 +20,10 @@ final class FeedArguments {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft",
-      converter = KindWord.class,
-      completionCandidates = KindWord.class,
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
       description = "The record kind.")
-  private String kind = KindWord.HTTP;
+  private String kind = RecordKindArgument.HTTP;
 
   @Parameters(
       index = "1",
@@ -36,26 +36,31 @@ final class FeedArguments {
     return kind;
   }
 
-  boolean http() {
-    return kind.equals(KindWord.HTTP);
+  boolean isHttp() {
+    return kind.equals(RecordKindArgument.HTTP);
   }
 
   /** Describes the selection for messages, such as {@code farm shop}. */
   @Override
   public String toString() {
-    Nouns nouns = Nouns.of(kind);
-    return farm == null ? nouns.all() : nouns.scope() + " " + farm;
+    RecordKindLabels nouns = RecordKindLabels.of(kind);
+    return farm == null ? nouns.allScopesLabel() : nouns.scope() + " " + farm;
   }
 
-  ObjectNode request(String verb) {
-    if (http() != (farm != null)) {
+  ObjectNode buildRequest(String commandName) {
+    if (isHttp() != (farm != null)) {
       throw new ParameterException(
           Objects.requireNonNull(spec).commandLine(),
-          http()
-              ? verb + " http requires the name of a farm"
-              : verb + " " + kind + " applies to " + Nouns.of(kind).all() + " and takes no name");
+          isHttp()
+              ? commandName + " http requires the name of a farm"
+              : commandName
+                  + " "
+                  + kind
+                  + " applies to "
+                  + RecordKindLabels.of(kind).allScopesLabel()
+                  + " and takes no name");
     }
-    ObjectNode request = CliContext.newRequest(verb).put("kind", kind);
+    ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);
     return farm == null ? request : request.put("scope", farm);
   }
 }

@@ -24,20 +24,20 @@ final class FeedsText {
   private final StringBuilder out = new StringBuilder();
   private final StatusResponse status;
   private final Instant now;
-  private final int mostRows;
+  private final int maxRows;
 
-  private FeedsText(StatusResponse status, Instant now, int mostRows) {
+  private FeedsText(StatusResponse status, Instant now, int maxRows) {
     this.status = status;
     this.now = now;
-    this.mostRows = mostRows;
+    this.maxRows = maxRows;
   }
 
-  static String of(StatusResponse status, Instant now, int mostRows, Verbosity verbosity) {
+  static String format(StatusResponse status, Instant now, int maxRows, Verbosity verbosity) {
     boolean verbose = verbosity == Verbosity.VERBOSE;
-    FeedsText text = new FeedsText(status, now, mostRows);
-    text.feeds(verbose);
+    FeedsText text = new FeedsText(status, now, maxRows);
+    text.appendFeedTable(verbose);
     if (verbose) {
-      text.writes();
+      text.appendLastWrites();
     }
     return text.out.toString();
   }
@@ -47,34 +47,37 @@ final class FeedsText {
    * local status for it.
    */
   private record Row(String name, long records, SourceView source, Sink sink) {
-    boolean isTrouble() {
+    boolean hasProblem() {
       return !source.isAbsent() && source.started() && (!source.connected() || sink.hasLastError());
     }
   }
 
-  private void feeds(boolean verbose) {
-    List<Row> rows = rows();
+  private void appendFeedTable(boolean verbose) {
+    List<Row> rows = buildRows();
     if (rows.isEmpty()) {
       return;
     }
     rows.sort(
-        Comparator.comparing(Row::isTrouble)
+        Comparator.comparing(Row::hasProblem)
             .reversed()
             .thenComparing(Comparator.comparing(Row::records).reversed())
             .thenComparing(Row::name));
-    List<Row> shown = rows.subList(0, Math.min(mostRows, rows.size()));
-    Grid grid = verbose ? details(shown) : summary(shown);
-    if (rows.size() > mostRows) {
-      grid.line("and " + (rows.size() - mostRows) + " more; see ssyncdctl status --all");
+    List<Row> shown = rows.subList(0, Math.min(maxRows, rows.size()));
+    TextGrid grid = verbose ? detailTable(shown) : summaryTable(shown);
+    if (rows.size() > maxRows) {
+      grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
     }
     out.append('\n').append(grid);
-    notAdopted();
+    appendUnreplicatedSessionNotes();
   }
 
-  private static Grid summary(List<Row> rows) {
-    Grid grid =
-        Grid.of(Grid.left(HEADING, 38), Grid.right("RECORDS", 10), Grid.left("ON THIS HOST", 30));
-    rows.forEach(row -> grid.row(row.name(), row.records(), localState(row)));
+  private static TextGrid summaryTable(List<Row> rows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn(HEADING, 38),
+            TextGrid.rightColumn("RECORDS", 10),
+            TextGrid.leftColumn("ON THIS HOST", 30));
+    rows.forEach(row -> grid.addRow(row.name(), row.records(), localState(row)));
     return grid;
   }
 
@@ -91,33 +94,33 @@ final class FeedsText {
     return row.sink().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
   }
 
-  private Grid details(List<Row> rows) {
-    Grid grid =
-        Grid.of(
-            Grid.left(HEADING, 26),
-            Grid.right("RECORDS", 8),
-            Grid.left("LINK", 4),
-            Grid.left("INGEST", 7),
-            Grid.left("SINK", 8),
-            Grid.right("EVENTS", 9),
-            Grid.right("LAST WRITE", 10));
+  private TextGrid detailTable(List<Row> rows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn(HEADING, 26),
+            TextGrid.rightColumn("RECORDS", 8),
+            TextGrid.leftColumn("LINK", 4),
+            TextGrid.leftColumn("INGEST", 7),
+            TextGrid.leftColumn("SINK", 8),
+            TextGrid.rightColumn("EVENTS", 9),
+            TextGrid.rightColumn("LAST WRITE", 10));
     for (Row row : rows) {
-      boolean fed = !row.source().isAbsent();
-      grid.row(
+      boolean hasSource = !row.source().isAbsent();
+      grid.addRow(
           row.name(),
           row.records(),
-          !fed ? "" : row.source().connected() ? "up" : "DOWN",
-          !fed ? "" : ingest(row.source()),
-          !fed ? "" : row.sink().state(),
-          fed ? MembersText.number(row.source().events()) : "",
-          fed ? Ages.ago(row.sink().lastWrite(), now) : "");
+          !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
+          !hasSource ? "" : ingestState(row.source()),
+          !hasSource ? "" : row.sink().state(),
+          hasSource ? MembersText.numberOrDash(row.source().events()) : "",
+          hasSource ? TimeText.formatAgo(row.sink().lastWrite(), now) : "");
     }
     return grid;
   }
 
   /** Returns whether a source covers all tables or maps of its kind. */
   static boolean coversAll(ScopeView source) {
-    return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(KindWord.HTTP);
+    return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
   }
 
   /**
@@ -126,17 +129,19 @@ final class FeedsText {
    */
   static String label(ScopeView source) {
     String kind = source.kind();
-    return coversAll(source) ? kind + " (" + Nouns.of(kind).all() + ")" : Rates.name(source);
+    return coversAll(source)
+        ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
+        : ReplicationRates.kindAndScopeLabel(source);
   }
 
-  private static String ingest(SourceView source) {
+  private static String ingestState(SourceView source) {
     if (source.ingesting()) {
       return "yes";
     }
     return source.started() ? "no" : "stopped";
   }
 
-  private List<Row> rows() {
+  private List<Row> buildRows() {
     Map<String, Long> held = new TreeMap<>();
     Map<String, Map<String, Long>> sessions = status.recordCounts();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
@@ -149,7 +154,7 @@ final class FeedsText {
     for (int i = 0; i < sources.size(); i++) {
       SourceView source = sources.get(i);
       String kind = source.kind();
-      String name = Rates.name(source);
+      String name = ReplicationRates.kindAndScopeLabel(source);
       Long records = held.remove(name);
       // One source can cover all tables or maps of its kind. A farm may have the same special name,
       // so the kind is checked too.
@@ -174,14 +179,14 @@ final class FeedsText {
     return total;
   }
 
-  private void notAdopted() {
+  private void appendUnreplicatedSessionNotes() {
     for (SourceView source : status.sources()) {
       if (source.notAdopted() > 0) {
         out.append(
-            Prose.of(
+            WordWrapper.wrap(
                 "",
                 "  ",
-                Rates.name(source)
+                ReplicationRates.kindAndScopeLabel(source)
                     + ": "
                     + source.notAdopted()
                     + " sessions that were on this host before it became leader are not replicated"
@@ -193,33 +198,33 @@ final class FeedsText {
   /**
    * Appends the result of the last write to each farm, table or map, followed by any write errors.
    */
-  private void writes() {
-    Grid grid =
-        Grid.of(
-            Grid.left("LAST WRITE", 20),
-            Grid.left(HEADING, 18),
-            Grid.right("WRITTEN", 7),
-            Grid.right("PRESENT", 7),
-            Grid.right("REMOVED", 7),
-            Grid.right("REFUSED", 7),
-            Grid.right("MISMATCH", 8));
+  private void appendLastWrites() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("LAST WRITE", 20),
+            TextGrid.leftColumn(HEADING, 18),
+            TextGrid.rightColumn("WRITTEN", 7),
+            TextGrid.rightColumn("PRESENT", 7),
+            TextGrid.rightColumn("REMOVED", 7),
+            TextGrid.rightColumn("REFUSED", 7),
+            TextGrid.rightColumn("MISMATCH", 8));
     int rows = 0;
     for (Sink sink : status.sinks()) {
       for (ScopeReport report : sink.lastReport()) {
-        if (rows++ < mostRows) {
-          grid.row(
-              Ages.second(sink.lastWrite()),
-              Rates.name(report),
-              MembersText.number(report.applied()),
-              MembersText.number(report.unchanged()),
-              MembersText.number(report.removed()),
-              MembersText.number(report.refused()),
-              MembersText.number(report.mismatched()));
+        if (rows++ < maxRows) {
+          grid.addRow(
+              TimeText.formatTimestamp(sink.lastWrite()),
+              ReplicationRates.kindAndScopeLabel(report),
+              MembersText.numberOrDash(report.applied()),
+              MembersText.numberOrDash(report.unchanged()),
+              MembersText.numberOrDash(report.removed()),
+              MembersText.numberOrDash(report.refused()),
+              MembersText.numberOrDash(report.mismatched()));
         }
       }
     }
-    if (rows > mostRows) {
-      grid.line("and " + (rows - mostRows) + " more; see ssyncdctl status --all");
+    if (rows > maxRows) {
+      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl status --all");
     }
     if (rows > 0) {
       out.append('\n').append(grid);
@@ -227,13 +232,13 @@ final class FeedsText {
     for (Sink sink : status.sinks()) {
       if (sink.hasLastError()) {
         out.append(
-            Prose.of(
+            WordWrapper.wrap(
                 "",
                 "  ",
                 "Writing "
                     + label(sink)
                     + " has failed since "
-                    + Ages.second(sink.stateSince())
+                    + TimeText.formatTimestamp(sink.stateSince())
                     + ": "
                     + sink.lastError()));
       }

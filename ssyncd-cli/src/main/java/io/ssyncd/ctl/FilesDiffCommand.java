@@ -53,6 +53,6 @@ final class FilesDiffCommand extends BaseCommand {
     of.ifPresent(other -> request.put("of", other));
     return context.print(
         context.sendWithProgress(request, "comparing"),
-        json -> FilesDiffText.of(new FilesDiffResponse(json)));
+        json -> FilesDiffText.format(new FilesDiffResponse(json)));
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.FilesDiffResponse;
 import io.ssyncd.cli.response.FilesDiffResponse.FileDiff;
 import java.util.ArrayList;
@@ -13,32 +13,38 @@ import java.util.List;
 final class FilesDiffText {
   private FilesDiffText() {}
 
-  static String of(FilesDiffResponse diff) {
+  static String format(FilesDiffResponse diff) {
     if (!diff.hasWithheld()) {
-      return files(diff);
+      return formatFiles(diff);
     }
     String withheld =
-        Prose.of(
+        WordWrapper.wrap(
             "",
             "  ",
             "These files were not compared, because this host cannot replicate them: "
                 + diff.withheld());
-    return diff.files().isEmpty() ? withheld : files(diff) + "\n" + withheld;
+    return diff.files().isEmpty() ? withheld : formatFiles(diff) + "\n" + withheld;
   }
 
-  private static String files(FilesDiffResponse diff) {
+  private static String formatFiles(FilesDiffResponse diff) {
     String against = diff.against();
     if (diff.files().isEmpty()) {
-      return "No differences" + (against.isEmpty() ? "" : " from " + name(against)) + ".\n";
+      return "No differences"
+          + (against.isEmpty() ? "" : " from " + formatComparisonTarget(against))
+          + ".\n";
     }
     StringBuilder out = new StringBuilder();
-    out.append("- ").append(against.isEmpty() ? "(no version has been published)" : name(against));
+    out.append("- ")
+        .append(
+            against.isEmpty()
+                ? "(no version has been published)"
+                : formatComparisonTarget(against));
     out.append("\n+ this host\n");
     for (FileDiff file : diff.files()) {
-      out.append('\n').append(Prose.of("", "  ", headline(file)));
+      out.append('\n').append(WordWrapper.wrap("", "  ", headline(file)));
       for (String line : file.lines()) {
         // Diff lines are neither wrapped nor truncated, so that they can be copied.
-        out.append(Foreign.shown(line.replace("\t", "    "))).append('\n');
+        out.append(TerminalEscaper.escape(line.replace("\t", "    "))).append('\n');
       }
     }
     if (diff.more() > 0) {
@@ -47,14 +53,14 @@ final class FilesDiffText {
     return out.toString();
   }
 
-  private static String name(String against) {
-    return against.matches("\\d+") ? "version " + against : Foreign.shown(against);
+  private static String formatComparisonTarget(String against) {
+    return against.matches("\\d+") ? "version " + against : TerminalEscaper.escape(against);
   }
 
   private static String headline(FileDiff file) {
-    List<String> said = new ArrayList<>();
+    List<String> changes = new ArrayList<>();
     for (String field : file.what()) {
-      said.add(
+      changes.add(
           field.equals("content")
               ? field
               : field + " " + file.before(field) + " -> " + file.after(field));
@@ -72,7 +78,7 @@ final class FilesDiffText {
     return file.path()
         + ": "
         + file.change()
-        + (said.isEmpty() ? "" : ": " + String.join(", ", said))
+        + (changes.isEmpty() ? "" : ": " + String.join(", ", changes))
         + hidden;
   }
 }

@@ -32,6 +32,6 @@ final class FilesDismissCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-dismiss").put("set", set);
     return context.print(
         context.sendWithProgress(request, "dismissing " + set),
-        json -> FilesText.dismissed(new FilesDismissResponse(json)));
+        json -> FileSetText.formatDismissResult(new FilesDismissResponse(json)));
   }
 }

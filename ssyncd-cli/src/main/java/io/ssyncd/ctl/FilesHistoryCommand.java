@@ -38,6 +38,6 @@ final class FilesHistoryCommand extends BaseCommand {
     path.ifPresent(file -> request.put("path", file));
     return context.print(
         context.sendWithProgress(request, "reading versions"),
-        json -> FilesText.history(new FilesHistoryResponse(json)));
+        json -> FileSetText.formatHistory(new FilesHistoryResponse(json)));
   }
 }

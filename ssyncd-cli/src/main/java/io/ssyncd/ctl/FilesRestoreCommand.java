@@ -71,6 +71,6 @@ final class FilesRestoreCommand extends BaseCommand {
     version.ifPresent(number -> request.put("number", number));
     return context.print(
         context.sendWithProgress(request, "restoring " + set),
-        json -> FilesText.published(new FilesPublishResponse(json)));
+        json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
   }
 }

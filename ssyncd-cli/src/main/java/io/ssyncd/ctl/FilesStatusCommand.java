@@ -42,8 +42,8 @@ final class FilesStatusCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-status").put("verify", verify);
     set.ifPresent(name -> request.put("set", name));
-    Answer answer = context.sendWithProgress(request, "comparing");
+    DaemonResponse response = context.sendWithProgress(request, "comparing");
     return context.print(
-        answer, json -> FilesText.status(new FilesStatusResponse(json), Instant.now()));
+        response, json -> FileSetText.formatStatus(new FilesStatusResponse(json), Instant.now()));
   }
 }

@@ -69,6 +69,6 @@ final class FilesWriteCommand extends BaseCommand {
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
     return context.print(
         context.sendWithProgress(request, "publishing " + set),
-        json -> FilesText.published(new FilesPublishResponse(json)));
+        json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
   }
 }

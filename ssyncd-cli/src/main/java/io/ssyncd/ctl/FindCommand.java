@@ -5,7 +5,7 @@ import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.cli.response.SearchResponse.LogPosition;
 import io.ssyncd.cli.response.SearchResponse.LogRange;
 import io.ssyncd.cli.response.SearchResponse.Match;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -31,37 +31,37 @@ import picocli.CommandLine.Parameters;
       "but secret session keys were not searched because you lack permission."
     })
 final class FindCommand extends BaseCommand {
-  @Mixin private Who where = new Who();
+  @Mixin private RecordFilterOptions filterOptions = new RecordFilterOptions();
 
   @Parameters(
       index = "0",
       paramLabel = "KEY|ADDRESS",
       description = "The session key or client address to search for.")
-  private String who = "";
+  private String searchTerm = "";
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    ObjectNode request = CliContext.newRequest("find").put("who", who);
-    where.into(request);
-    Answer answer = context.sendLongRunning(request, "reading the Raft log");
-    context.warnIfSecretsSkipped(answer.result());
+    ObjectNode request = CliContext.newRequest("find").put("who", searchTerm);
+    filterOptions.addToRequest(request);
+    DaemonResponse response = context.sendLongRunning(request, "reading the Raft log");
+    context.warnIfSecretsSkipped(response.result());
     if (context.isJson()) {
-      context.printJson(answer.result());
-    } else if (answer.exit() == Exit.NOT_FOUND) {
+      context.printJson(response.result());
+    } else if (response.exitCode() == ExitCode.NOT_FOUND) {
       context.err().println("ssyncdctl: No record matches that key or address.");
-    } else if (answer.exit() == Exit.OK) {
-      context.printUtf8(text(new SearchResponse(answer.result())));
+    } else if (response.exitCode() == ExitCode.OK) {
+      context.printUtf8(formatMatches(new SearchResponse(response.result())));
     }
-    return answer.exit();
+    return response.exitCode();
   }
 
-  static String text(SearchResponse document) {
+  static String formatMatches(SearchResponse document) {
     StringBuilder out = new StringBuilder();
     for (Match match : document.matches()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(Prose.of("", "  ", RecordText.place(match)));
-      out.append(Prose.of("  ", "    ", RecordText.value(match)));
-      out.append(Prose.of("  ", "    ", since(match, document.log())));
+      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match)));
+      out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match)));
+      out.append(WordWrapper.wrap("  ", "    ", formatAssignmentHistory(match, document.log())));
     }
     if (document.more()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
@@ -69,21 +69,26 @@ final class FindCommand extends BaseCommand {
     return out.toString();
   }
 
-  private static String since(Match match, LogRange log) {
+  private static String formatAssignmentHistory(Match match, LogRange log) {
     LogPosition since = match.since();
     if (!since.hasIndex()) {
       return "assigned before log index " + log.from() + " (the oldest entry in the Raft log)";
     }
-    String said = "assigned at log index " + since.index() + ", " + Ages.second(since.at());
+    String description =
+        "assigned at log index " + since.index() + ", " + TimeText.formatTimestamp(since.at());
     if (!since.certain()) {
-      said +=
+      description +=
           "; first assigned possibly before index "
               + log.from()
               + " (the oldest entry in the Raft log)";
     }
     LogPosition latest = match.latest();
     return latest.hasIndex() && latest.index() == since.index()
-        ? said
-        : said + "; last updated at index " + latest.index() + ", " + Ages.second(latest.at());
+        ? description
+        : description
+            + "; last updated at index "
+            + latest.index()
+            + ", "
+            + TimeText.formatTimestamp(latest.at());
   }
 }

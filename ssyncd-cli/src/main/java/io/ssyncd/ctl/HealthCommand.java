@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.ClusterView;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import picocli.CommandLine.Command;
 
 /** Implements {@code ssyncdctl health}, which prints the cluster health as one word. */
@@ -27,8 +27,8 @@ final class HealthCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) {
     try {
-      Answer answer = StatusCommand.ask(context);
-      String word = answer.exit() < WORDS.length ? WORDS[answer.exit()] : "unknown";
+      DaemonResponse answer = StatusCommand.fetchStatus(context);
+      String word = answer.exitCode() < WORDS.length ? WORDS[answer.exitCode()] : "unknown";
       if (context.isJson()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word);
@@ -37,10 +37,10 @@ final class HealthCommand extends BaseCommand {
       } else {
         context.printLatin1(word + "\n");
       }
-      return answer.exit();
+      return answer.exitCode();
     } catch (ControlException e) {
-      int exit = StatusCommand.exit(e);
-      String word = exit == Exit.NOT_RUNNING ? "not-running" : "unknown";
+      int exit = StatusCommand.exitCodeFor(e);
+      String word = exit == ExitCode.NOT_RUNNING ? "not-running" : "unknown";
       if (context.isJson()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word).put("error", e.code());

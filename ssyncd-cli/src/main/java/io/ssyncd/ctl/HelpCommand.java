@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Complaint;
+import io.ssyncd.cli.UsageErrorHandler;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -34,7 +34,8 @@ final class HelpCommand implements Runnable {
     for (String word : words) {
       CommandLine next = line.getSubcommands().get(word);
       if (next == null) {
-        throw new ParameterException(line, Complaint.unknownCommand(word, line.getCommandSpec()));
+        throw new ParameterException(
+            line, UsageErrorHandler.unknownCommandMessage(word, line.getCommandSpec()));
       }
       line = next;
     }

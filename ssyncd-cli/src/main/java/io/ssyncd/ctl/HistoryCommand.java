@@ -1,11 +1,11 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.RecordChange;
+import io.ssyncd.cli.response.RecordChangeView;
 import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.cli.response.SearchResponse.LogRange;
 import io.ssyncd.cli.response.SearchResponse.RecordHistory;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -32,13 +32,13 @@ import picocli.CommandLine.Parameters;
       "but secret session keys were not searched because you lack permission."
     })
 final class HistoryCommand extends BaseCommand {
-  @Mixin private Who where = new Who();
+  @Mixin private RecordFilterOptions recordFilter = new RecordFilterOptions();
 
   @Parameters(
       index = "0",
       paramLabel = "KEY|ADDRESS",
       description = "The session key or client address to search for.")
-  private String who = "";
+  private String keyOrAddress = "";
 
   @Option(
       names = "--limit",
@@ -50,49 +50,50 @@ final class HistoryCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    ObjectNode request = CliContext.newRequest("history").put("who", who).put("limit", limit);
-    where.into(request);
-    Answer answer = context.sendLongRunning(request, "reading the Raft log");
+    ObjectNode request =
+        CliContext.newRequest("history").put("who", keyOrAddress).put("limit", limit);
+    recordFilter.addToRequest(request);
+    DaemonResponse answer = context.sendLongRunning(request, "reading the Raft log");
     context.warnIfSecretsSkipped(answer.result());
     if (context.isJson()) {
       context.printJson(answer.result());
-    } else if (answer.exit() == Exit.NOT_FOUND) {
+    } else if (answer.exitCode() == ExitCode.NOT_FOUND) {
       context
           .err()
           .println(
               "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
                   + new SearchResponse(answer.result()).log().from()
                   + ".");
-    } else if (answer.exit() == Exit.OK) {
-      context.printUtf8(text(new SearchResponse(answer.result())));
+    } else if (answer.exitCode() == ExitCode.OK) {
+      context.printUtf8(formatHistory(new SearchResponse(answer.result())));
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 
-  static String text(SearchResponse document) {
+  static String formatHistory(SearchResponse document) {
     StringBuilder out = new StringBuilder();
     LogRange log = document.log();
     out.append("The Raft log covers index ").append(log.from());
     out.append(" to ").append(log.to()).append(".\n");
     for (RecordHistory record : document.records()) {
       out.append('\n');
-      out.append(Prose.of("", "  ", RecordText.place(record)));
+      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record)));
       if (record.older() > 0) {
         out.append("  ")
             .append(record.older())
             .append(" older changes are omitted. Raise --limit to list them.\n");
       }
-      for (RecordChange change : record.changes()) {
+      for (RecordChangeView change : record.changes()) {
         out.append(
-            Prose.of(
+            WordWrapper.wrap(
                 "  "
-                    + Columns.right(change.indexText(), 10)
+                    + ColumnText.alignRight(change.indexText(), 10)
                     + "  "
-                    + Ages.second(change.at())
+                    + TimeText.formatTimestamp(change.at())
                     + "  "
-                    + Columns.left(change.op(), 8),
+                    + ColumnText.alignLeft(change.op(), 8),
                 " ".repeat(44),
-                RecordText.value(change)));
+                RecordText.describeValue(change)));
       }
       if (record.changes().isEmpty()) {
         out.append("  The record has not changed since the oldest entry in the Raft log.\n");

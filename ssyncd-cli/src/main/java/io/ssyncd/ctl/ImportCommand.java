@@ -44,10 +44,10 @@ final class ImportCommand extends BaseCommand {
       description = "The address and port of the legacy master.")
   private String master = "";
 
-  @CommandLine.ArgGroup private @Nullable Until until;
+  @CommandLine.ArgGroup private @Nullable StopCondition until;
 
   /** The mutually exclusive options that determine when the import stops. */
-  static final class Until {
+  static final class StopCondition {
     @Option(
         names = "--follow",
         required = true,
@@ -58,7 +58,7 @@ final class ImportCommand extends BaseCommand {
         names = "--for",
         required = true,
         paramLabel = "DURATION",
-        converter = Span.class,
+        converter = DurationArgument.class,
         description = "Keep importing new changes for this duration, such as 90s, 10m or 2h.")
     private @Nullable Duration time;
   }
@@ -74,7 +74,7 @@ final class ImportCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("import").put("master", master);
-    Until end = until;
+    StopCondition end = until;
     if (end != null && end.follow) {
       request.put("follow", true);
     } else if (end != null && end.time != null) {
@@ -83,10 +83,10 @@ final class ImportCommand extends BaseCommand {
     if (hz != 0) {
       request.put("hz", hz);
     }
-    try (ImportText text = new ImportText(context)) {
-      Answer answer = context.send(request, text);
-      text.done(answer.result());
-      return answer.exit();
+    try (ImportProgressPrinter text = new ImportProgressPrinter(context)) {
+      DaemonResponse answer = context.sendRequestWithFile(request, text);
+      text.printFinalReport(answer.result());
+      return answer.exitCode();
     }
   }
 }

@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /** Prints the items of a streamed daemon response one at a time, without keeping them in memory. */
 interface ItemPrinter {
-  void item(ObjectNode item);
+  void printItem(ObjectNode item);
 
-  void end();
+  void finish();
 
   /**
    * Prints one JSON document, appending each item to the {@code items} array as the item arrives.
@@ -15,21 +15,21 @@ interface ItemPrinter {
     private static final String HEAD = "{\"version\":1,\"items\":[";
 
     private final CliContext context;
-    private boolean any;
+    private boolean hasItems;
 
     Json(CliContext context) {
       this.context = context;
     }
 
     @Override
-    public void item(ObjectNode item) {
-      context.printUtf8((any ? ",\n" : HEAD + "\n") + JsonText.of(item));
-      any = true;
+    public void printItem(ObjectNode item) {
+      context.printUtf8((hasItems ? ",\n" : HEAD + "\n") + JsonText.serialize(item));
+      hasItems = true;
     }
 
     @Override
-    public void end() {
-      context.printLatin1((any ? "" : HEAD) + "]}\n");
+    public void finish() {
+      context.printLatin1((hasItems ? "" : HEAD) + "]}\n");
     }
   }
 }

@@ -31,7 +31,7 @@ final class JsonText {
   private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
 
   static {
-    FACTORY.setCharacterEscapes(new Controls());
+    FACTORY.setCharacterEscapes(new ControlCharacterEscapes());
   }
 
   private JsonText() {}
@@ -41,10 +41,10 @@ final class JsonText {
    *
    * @throws IOException if the text is not valid JSON or is nested too deeply for Jackson
    */
-  static JsonNode read(String text) throws IOException {
+  static JsonNode parse(String text) throws IOException {
     try (JsonParser parser = FACTORY.createParser(text)) {
       JsonToken first = parser.nextToken();
-      JsonNode node = first == null ? MissingNode.getInstance() : value(parser, first);
+      JsonNode node = first == null ? MissingNode.getInstance() : readValue(parser, first);
       if (parser.nextToken() != null) {
         throw new JsonParseException(parser, "unexpected text after the JSON document");
       }
@@ -52,7 +52,7 @@ final class JsonText {
     }
   }
 
-  static String of(JsonNode document) {
+  static String serialize(JsonNode document) {
     StringWriter out = new StringWriter();
     try (JsonGenerator generator = FACTORY.createGenerator(out)) {
       write(document, generator);
@@ -85,12 +85,12 @@ final class JsonText {
       }
       case STRING -> to.writeString(node.textValue());
       case BOOLEAN -> to.writeBoolean(node.booleanValue());
-      case NUMBER -> number(node, to);
+      case NUMBER -> writeNumber(node, to);
       default -> to.writeNull();
     }
   }
 
-  private static void number(JsonNode node, JsonGenerator to) throws IOException {
+  private static void writeNumber(JsonNode node, JsonGenerator to) throws IOException {
     if (node.isIntegralNumber() && node.canConvertToLong()) {
       to.writeNumber(node.longValue());
     } else if (node.isIntegralNumber()) {
@@ -100,12 +100,12 @@ final class JsonText {
     }
   }
 
-  private static JsonNode value(JsonParser parser, JsonToken token) throws IOException {
+  private static JsonNode readValue(JsonParser parser, JsonToken token) throws IOException {
     return switch (token) {
-      case START_OBJECT -> object(parser);
-      case START_ARRAY -> array(parser);
+      case START_OBJECT -> readObject(parser);
+      case START_ARRAY -> readArray(parser);
       case VALUE_STRING -> NODES.textNode(parser.getText());
-      case VALUE_NUMBER_INT -> integer(parser);
+      case VALUE_NUMBER_INT -> readInteger(parser);
       case VALUE_NUMBER_FLOAT -> NODES.numberNode(parser.getDoubleValue());
       case VALUE_TRUE -> NODES.booleanNode(true);
       case VALUE_FALSE -> NODES.booleanNode(false);
@@ -114,7 +114,7 @@ final class JsonText {
     };
   }
 
-  private static JsonNode integer(JsonParser parser) throws IOException {
+  private static JsonNode readInteger(JsonParser parser) throws IOException {
     return switch (parser.getNumberType()) {
       case INT -> NODES.numberNode(parser.getIntValue());
       case LONG -> NODES.numberNode(parser.getLongValue());
@@ -122,21 +122,21 @@ final class JsonText {
     };
   }
 
-  private static ObjectNode object(JsonParser parser) throws IOException {
+  private static ObjectNode readObject(JsonParser parser) throws IOException {
     ObjectNode node = NODES.objectNode();
     while (parser.nextToken() != JsonToken.END_OBJECT) {
       String name = parser.currentName();
-      node.set(name, value(parser, parser.nextToken()));
+      node.set(name, readValue(parser, parser.nextToken()));
     }
     return node;
   }
 
-  private static ArrayNode array(JsonParser parser) throws IOException {
+  private static ArrayNode readArray(JsonParser parser) throws IOException {
     ArrayNode node = NODES.arrayNode();
     for (JsonToken next = parser.nextToken();
         next != JsonToken.END_ARRAY;
         next = parser.nextToken()) {
-      node.add(value(parser, next));
+      node.add(readValue(parser, next));
     }
     return node;
   }
@@ -145,13 +145,13 @@ final class JsonText {
    * Escapes the control characters that Jackson leaves unescaped by default: DEL and U+0080 to
    * U+009F.
    */
-  private static final class Controls extends CharacterEscapes {
+  private static final class ControlCharacterEscapes extends CharacterEscapes {
     private static final long serialVersionUID = 1;
     private static final int DEL = 0x7f;
 
     private final int[] ascii = standardAsciiEscapesForJSON();
 
-    Controls() {
+    ControlCharacterEscapes() {
       ascii[DEL] = ESCAPE_STANDARD;
     }
 

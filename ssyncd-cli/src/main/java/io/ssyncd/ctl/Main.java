@@ -1,9 +1,9 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Complaint;
+import io.ssyncd.cli.UsageErrorHandler;
 import io.ssyncd.ctl.CliContext.Format;
 import io.ssyncd.daemon.Version;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -104,17 +104,17 @@ public final class Main implements Runnable, CliContext.Provider {
    * @return the exit code
    */
   static int run(PrintStream out, PrintStream err, String... args) {
-    return run(Terminal.own(), out, err, args);
+    return run(Terminal.current(), out, err, args);
   }
 
   static int run(Terminal terminal, PrintStream out, PrintStream err, String... args) {
     Main main = new Main(out, err, terminal);
-    CommandLine line = main.commandLine(Topic.of(args));
+    CommandLine line = main.commandLine(CommandGroup.commandsToLoad(args));
     line.setExecutionExceptionHandler(
         (e, command, result) -> {
           if (e instanceof ControlException refused) {
             main.context().printError(refused);
-            return refused.exit();
+            return refused.exitCode();
           }
           throw e;
         });
@@ -125,14 +125,15 @@ public final class Main implements Runnable, CliContext.Provider {
    * Returns the picocli model with all commands, for generating manual pages and shell completion.
    */
   public static CommandLine commandLine() {
-    return new Main(System.out, System.err, Terminal.own()).commandLine(Topic.of());
+    return new Main(System.out, System.err, Terminal.current())
+        .commandLine(CommandGroup.commandsToLoad());
   }
 
   /** Returns the command names grouped by help heading, in the order of the help output. */
   public static Map<String, List<String>> topics() {
     Map<String, List<String>> topics = new LinkedHashMap<>();
-    for (Topic topic : Topic.values()) {
-      topics.put(topic.words(), topic.verbs());
+    for (CommandGroup topic : CommandGroup.values()) {
+      topics.put(topic.heading(), topic.commandNames());
     }
     return topics;
   }
@@ -145,20 +146,20 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setExpandAtFiles(false);
     line.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
-    line.setColorScheme(Colours.scheme());
-    line.setParameterExceptionHandler(new Complaint());
+    line.setColorScheme(TerminalColours.helpColourScheme());
+    line.setParameterExceptionHandler(new UsageErrorHandler());
     if (verbs.size() > 1) {
-      TopicList.in(
+      GroupedCommandListRenderer.install(
           line); // The grouped command list is needed only when several commands are loaded.
     }
-    exitCodes(line);
+    configureExitCodes(line);
     return line;
   }
 
-  private static void exitCodes(CommandLine line) {
-    line.getCommandSpec().exitCodeOnInvalidInput(Exit.USAGE);
-    line.getCommandSpec().exitCodeOnExecutionException(Exit.INTERNAL);
-    line.getSubcommands().values().forEach(Main::exitCodes);
+  private static void configureExitCodes(CommandLine line) {
+    line.getCommandSpec().exitCodeOnInvalidInput(ExitCode.USAGE);
+    line.getCommandSpec().exitCodeOnExecutionException(ExitCode.INTERNAL);
+    line.getSubcommands().values().forEach(Main::configureExitCodes);
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.HandoverResponse;
 import java.time.Duration;
 import java.util.Locale;
@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
     })
 final class MaintenanceCommand extends BaseCommand {
   /** Whether to enter or leave maintenance mode. */
-  enum To {
+  enum TargetState {
     ON,
     OFF;
 
@@ -46,7 +46,7 @@ final class MaintenanceCommand extends BaseCommand {
       index = "0",
       paramLabel = "on|off",
       description = "Whether to enter or leave maintenance mode.")
-  private To to = To.ON;
+  private TargetState to = TargetState.ON;
 
   @Option(
       names = "--force",
@@ -57,7 +57,7 @@ final class MaintenanceCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      converter = Span.class,
+      converter = DurationArgument.class,
       description =
           "How long to wait for another member to take over, such as 5m (default:"
               + " ${DEFAULT-VALUE}).")
@@ -70,21 +70,21 @@ final class MaintenanceCommand extends BaseCommand {
             .put("to", to.toString())
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
-    Answer answer = context.sendWithProgress(request, "handing over");
+    DaemonResponse answer = context.sendWithProgress(request, "handing over");
     HandoverResponse handover = new HandoverResponse(answer.result());
     String successor = handover.successor();
     if (context.isJson()) {
       context.printJson(answer.result());
-    } else if (to == To.OFF) {
+    } else if (to == TargetState.OFF) {
       context.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
     } else {
       context.printUtf8(
-          (successor.isEmpty() ? "" : Foreign.shown(successor) + " is serving. ")
+          (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
     if (handover.hasForced()) {
-      context.err().println(Foreign.shown(handover.forced()));
+      context.err().println(TerminalEscaper.escape(handover.forced()));
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 }

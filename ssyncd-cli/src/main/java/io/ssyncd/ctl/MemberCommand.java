@@ -17,15 +17,15 @@ final class MemberCommand extends BaseCommand {
     throw usageError("a subcommand is required: add or remove");
   }
 
-  private static int ask(CliContext context, ObjectNode request, String done)
-      throws ControlException {
-    Answer answer = context.sendWithProgress(request, "changing the membership");
+  private static int sendMembershipChange(
+      CliContext context, ObjectNode request, String successMessage) throws ControlException {
+    DaemonResponse answer = context.sendWithProgress(request, "changing the membership");
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     } else {
-      context.printUtf8(done + "\n");
+      context.printUtf8(successMessage + "\n");
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 
   /** Implements {@code ssyncdctl member add}. */
@@ -63,7 +63,7 @@ final class MemberCommand extends BaseCommand {
 
     @Override
     protected int run(CliContext context) throws ControlException {
-      return ask(
+      return sendMembershipChange(
           context,
           CliContext.newRequest("member-add")
               .put("name", name)
@@ -97,7 +97,7 @@ final class MemberCommand extends BaseCommand {
 
     @Override
     protected int run(CliContext context) throws ControlException {
-      return ask(
+      return sendMembershipChange(
           context,
           CliContext.newRequest("member-remove").put("name", name).put("force", force),
           name + " was removed from the cluster.");

@@ -22,7 +22,7 @@ final class MembersCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Answer answer = context.send(CliContext.newRequest("members"));
+    DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("members"));
     return context.print(answer, json -> MembersText.of(new ClusterView(json).members()));
   }
 }

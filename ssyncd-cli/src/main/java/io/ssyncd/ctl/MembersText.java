@@ -14,25 +14,25 @@ final class MembersText {
    * address.
    */
   static String of(List<MemberView> members) {
-    Grid grid =
-        Grid.of(
-            Grid.left("MEMBER", 12),
-            Grid.left("ROLE", 9),
-            Grid.left("STATE", 9),
-            Grid.left("UP", 3),
-            Grid.right("APPLIED", 8),
-            Grid.right("LAG", 5),
-            Grid.right("CLOCK", 6),
-            Grid.left("ADDRESS", 21));
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 12),
+            TextGrid.leftColumn("ROLE", 9),
+            TextGrid.leftColumn("STATE", 9),
+            TextGrid.leftColumn("UP", 3),
+            TextGrid.rightColumn("APPLIED", 8),
+            TextGrid.rightColumn("LAG", 5),
+            TextGrid.rightColumn("CLOCK", 6),
+            TextGrid.leftColumn("ADDRESS", 21));
     for (MemberView member : members) {
-      grid.rowWithLongEnd(
+      grid.addRowWrappingLastCell(
           member.name(),
           role(member),
           member.state(),
           member.reachable() ? "yes" : "NO",
-          number(member.appliedIndex()),
-          lag(member, member.lagEntries()),
-          member.reachable() ? offset(member.clockOffsetMs()) : "-",
+          numberOrDash(member.appliedIndex()),
+          lagOrDash(member, member.lagEntries()),
+          member.reachable() ? formatClockOffset(member.clockOffsetMs()) : "-",
           member.address());
     }
     return grid.toString();
@@ -43,7 +43,7 @@ final class MembersText {
   }
 
   /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */
-  private static String offset(OptionalDouble ms) {
+  private static String formatClockOffset(OptionalDouble ms) {
     if (ms.isEmpty()) {
       return "-";
     }
@@ -52,11 +52,11 @@ final class MembersText {
   }
 
   /** Returns the member's replication lag, or a dash if the member is unreachable. */
-  static Object lag(MemberView member, OptionalLong lag) {
-    return member.reachable() ? number(lag) : "-";
+  static Object lagOrDash(MemberView member, OptionalLong lag) {
+    return member.reachable() ? numberOrDash(lag) : "-";
   }
 
-  static Object number(OptionalLong value) {
+  static Object numberOrDash(OptionalLong value) {
     return value.isPresent() ? (Object) value.getAsLong() : "-";
   }
 }

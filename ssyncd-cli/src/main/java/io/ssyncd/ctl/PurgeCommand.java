@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.PurgeResponse;
 import io.ssyncd.cli.response.PurgeResponse.Erasure;
 import io.ssyncd.cli.response.ScopeCount;
@@ -65,12 +65,12 @@ final class PurgeCommand extends BaseCommand {
   @Option(
       names = "--older-than",
       paramLabel = "AGE",
-      converter = Span.Age.class,
+      converter = DurationArgument.Age.class,
       description =
           "Erase records that have been unused for this long, such as 90s, 15m, 12h or 30d.")
   private @Nullable Duration olderThan;
 
-  @Mixin private Who where = new Who();
+  @Mixin private RecordFilterOptions recordFilter = new RecordFilterOptions();
 
   @Option(names = "--dry-run", description = "Count the matching records, and change nothing.")
   private boolean dryRun;
@@ -80,22 +80,23 @@ final class PurgeCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    ObjectNode request = request();
-    if (!dryRun && !yes && Terminal.own().in()) {
-      Answer found = context.sendLongRunning(request.deepCopy().put("dryRun", true), "searching");
+    ObjectNode request = buildRequest();
+    if (!dryRun && !yes && Terminal.current().in()) {
+      DaemonResponse found =
+          context.sendLongRunning(request.deepCopy().put("dryRun", true), "searching");
       context.warnIfSecretsSkipped(found.result());
       String question =
-          "Purge " + records(new PurgeResponse(found.result())) + " from all members?";
+          "Purge " + formatRecordCounts(new PurgeResponse(found.result())) + " from all members?";
       if (!context.confirm(question, "Cancelled. No records were purged.")) {
         return 0;
       }
     }
-    Answer answer = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
+    DaemonResponse answer = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
     context.warnIfSecretsSkipped(answer.result());
-    return context.print(answer, json -> PurgeCommand.text(new PurgeResponse(json)));
+    return context.print(answer, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
   }
 
-  private ObjectNode request() {
+  private ObjectNode buildRequest() {
     if (key == null && address == null && olderThan == null) {
       throw usageError(
           "--key, --address or --older-than is required; to delete all records, use ssyncdctl"
@@ -111,25 +112,25 @@ final class PurgeCommand extends BaseCommand {
     if (olderThan != null) {
       request.put("olderThanSeconds", olderThan.toSeconds());
     }
-    where.into(request);
+    recordFilter.addToRequest(request);
     return request;
   }
 
-  static String text(PurgeResponse result) {
+  static String formatResult(PurgeResponse result) {
     boolean dry = result.result().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
-    out.append(records(result)).append('\n');
+    out.append(formatRecordCounts(result)).append('\n');
     Erasure members = result.members();
-    line(out, members.done(), "Erased from disk on: ");
-    line(
+    appendNameList(out, members.done(), "Erased from disk on: ");
+    appendNameList(
         out,
         members.pending(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
-    line(
+    appendNameList(
         out,
         members.unreachable(),
         "NOT ERASED on these unreachable members (purge again when they return): ");
-    line(
+    appendNameList(
         out,
         result.stays(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
@@ -137,24 +138,24 @@ final class PurgeCommand extends BaseCommand {
   }
 
   /** Returns the total number of records, followed by the count for each farm, table or map. */
-  private static String records(PurgeResponse result) {
+  private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
-    StringBuilder where = new StringBuilder();
+    StringBuilder recordFilter = new StringBuilder();
     for (ScopeCount scope : result.scopes()) {
       sum += scope.records();
-      where.append(where.isEmpty() ? ": " : ", ");
-      where.append(scope.kind()).append(' ');
-      where.append(Foreign.shown(scope.scope()));
-      where.append(' ').append(scope.records());
+      recordFilter.append(recordFilter.isEmpty() ? ": " : ", ");
+      recordFilter.append(scope.kind()).append(' ');
+      recordFilter.append(TerminalEscaper.escape(scope.scope()));
+      recordFilter.append(' ').append(scope.records());
     }
-    return sum + (sum == 1 ? " record" : " records") + where;
+    return sum + (sum == 1 ? " record" : " records") + recordFilter;
   }
 
-  private static void line(StringBuilder out, List<String> names, String what) {
+  private static void appendNameList(StringBuilder out, List<String> names, String what) {
     if (!names.isEmpty()) {
       StringBuilder list = new StringBuilder();
       for (String name : names) {
-        list.append(list.isEmpty() ? "" : ", ").append(Foreign.shown(name));
+        list.append(list.isEmpty() ? "" : ", ").append(TerminalEscaper.escape(name));
       }
       out.append(what).append(list).append('\n');
     }

@@ -16,11 +16,11 @@ final class QuitCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Answer answer = context.send(CliContext.newRequest("quit"));
-    DaemonEnd.await(context, new HandoverResponse(answer.result()));
+    DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("quit"));
+    DaemonExitWaiter.awaitExit(context, new HandoverResponse(answer.result()));
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 }

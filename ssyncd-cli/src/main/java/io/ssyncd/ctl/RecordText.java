@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
-import io.ssyncd.cli.PlaceText;
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.RecordView;
 import java.util.List;
 
@@ -13,17 +13,17 @@ final class RecordText {
    * Returns the location and key of a record, such as {@code http shop, port 443, service web, key
    * client}.
    */
-  static String place(RecordView record) {
-    String scope = Rates.name(record);
+  static String describeLocationAndKey(RecordView record) {
+    String scope = ReplicationRates.kindAndScopeLabel(record);
     if (record.hasListener()) {
-      return scope + ", " + PlaceText.of(record) + ", " + key(record);
+      return scope + ", " + SessionLocationText.describe(record) + ", " + describeKey(record);
     }
-    return scope + ", " + (record.hasKey() ? key(record) : record.address());
+    return scope + ", " + (record.hasKey() ? describeKey(record) : record.address());
   }
 
-  static String key(RecordView record) {
+  static String describeKey(RecordView record) {
     return record.hasVisibleKey()
-        ? "key " + Foreign.letters(record.key())
+        ? "key " + TerminalEscaper.decodeBytes(record.key())
         : "session " + record.name() + " (secret key hidden)";
   }
 
@@ -31,22 +31,22 @@ final class RecordText {
    * Returns a record's value: the backend of a session, the packet times of an xt_recent entry, or
    * the daemon's text for other kinds.
    */
-  static String value(RecordView record) {
+  static String describeValue(RecordView record) {
     if (record.hasBackend()) {
       return "backend "
-          + PlaceText.backendOfService(record)
+          + SessionLocationText.backendLabelWithAvailability(record)
           + ", last used "
-          + Ages.second(record.lastAccessMs());
+          + TimeText.formatTimestamp(record.lastAccessMs());
     }
     if (record.hasStampsMs()) {
       List<Long> stamps = record.stampsMs();
       return stamps.size()
           + (stamps.size() == 1 ? " packet" : " packets")
           + ", from "
-          + Ages.second(stamps.isEmpty() ? 0 : stamps.get(0))
+          + TimeText.formatTimestamp(stamps.isEmpty() ? 0 : stamps.get(0))
           + " to "
-          + Ages.second(record.lastSeenMs());
+          + TimeText.formatTimestamp(record.lastSeenMs());
     }
-    return Foreign.letters(record.text());
+    return TerminalEscaper.decodeBytes(record.text());
   }
 }

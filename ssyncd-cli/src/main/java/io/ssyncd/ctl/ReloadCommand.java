@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ReloadResponse;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,24 +27,26 @@ final class ReloadCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     return context.print(
         context.sendWithProgress(CliContext.newRequest("reload"), "reloading"),
-        json -> ReloadCommand.text(new ReloadResponse(json)));
+        json -> ReloadCommand.formatResult(new ReloadResponse(json)));
   }
 
-  private static String text(ReloadResponse result) {
+  private static String formatResult(ReloadResponse result) {
     StringBuilder out = new StringBuilder();
-    line(out, "changed: ", result.changed());
-    line(out, "needs a restart: ", result.needingRestart());
-    result.failed().forEach(each -> out.append("failed: " + Foreign.shown(each) + "\n"));
+    appendKeyList(out, "changed: ", result.changed());
+    appendKeyList(out, "needs a restart: ", result.needingRestart());
+    result.failed().forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
     if (out.isEmpty()) {
       out.append("No settings have changed.\n");
     }
-    result.warnings().forEach(each -> out.append("warning: " + Foreign.shown(each) + "\n"));
+    result
+        .warnings()
+        .forEach(each -> out.append("warning: " + TerminalEscaper.escape(each) + "\n"));
     return out.toString();
   }
 
-  private static void line(StringBuilder out, String what, List<String> keys) {
+  private static void appendKeyList(StringBuilder out, String what, List<String> keys) {
     List<String> all = new ArrayList<>();
-    keys.forEach(key -> all.add(Foreign.shown(key)));
+    keys.forEach(key -> all.add(TerminalEscaper.escape(key)));
     if (!all.isEmpty()) {
       out.append(what).append(String.join(", ", all)).append('\n');
     }

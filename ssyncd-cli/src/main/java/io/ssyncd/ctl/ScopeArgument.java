@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import java.util.List;
 import java.util.Optional;
 
@@ -18,22 +18,23 @@ final class ScopeArgument {
 
   private ScopeArgument() {}
 
-  static Optional<String> of(List<String> words, String what) throws ControlException {
+  static Optional<String> parse(List<String> words, String kind) throws ControlException {
     if (words.isEmpty()) {
       return Optional.empty();
     }
-    if (what.equals(KindWord.NFT)) {
-      return Optional.of(map(words));
+    if (kind.equals(RecordKindArgument.NFT)) {
+      return Optional.of(parseMapName(words));
     }
-    boolean old = words.size() == 2 && words.get(0).equals("table") && !what.equals(KindWord.HTTP);
-    if ((words.size() > 1 && !old)
-        || what.equals(KindWord.OrAll.ALL)
-        || what.equals(KindWord.OrMode.MODE)) {
+    boolean legacyForm =
+        words.size() == 2 && words.get(0).equals("table") && !kind.equals(RecordKindArgument.HTTP);
+    if ((words.size() > 1 && !legacyForm)
+        || kind.equals(RecordKindArgument.OrAll.ALL)
+        || kind.equals(RecordKindArgument.OrMode.MODE)) {
       throw new ControlException(
-          Exit.USAGE,
+          ExitCode.USAGE,
           "usage",
           "Unexpected arguments after "
-              + what
+              + kind
               + ": "
               + String.join(" ", words)
               + ". Give one record kind and at most one farm or table.");
@@ -42,11 +43,11 @@ final class ScopeArgument {
   }
 
   /** Accepts {@code FAMILY TABLE MAP} as three arguments or as one quoted argument. */
-  private static String map(List<String> words) throws ControlException {
+  private static String parseMapName(List<String> words) throws ControlException {
     String name = String.join(" ", words);
     if (name.split(" ", -1).length != MAP_WORDS) {
       throw new ControlException(
-          Exit.USAGE,
+          ExitCode.USAGE,
           "usage",
           "Name an nftables map as FAMILY TABLE MAP, such as: inet shop clients");
     }

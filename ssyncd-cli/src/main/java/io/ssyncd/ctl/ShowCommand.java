@@ -41,12 +41,12 @@ final class ShowCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|mode",
-      converter = KindWord.OrMode.class,
-      completionCandidates = KindWord.OrMode.class,
+      converter = RecordKindArgument.OrMode.class,
+      completionCandidates = RecordKindArgument.OrMode.class,
       description =
           "The record kind to list. With the argument mode, the command prints this member's role"
               + " instead: master or backup.")
-  private String what = KindWord.OrMode.MODE;
+  private String kindOrMode = RecordKindArgument.OrMode.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -60,25 +60,28 @@ final class ShowCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Optional<String> name = ScopeArgument.of(scope, what);
-    if (what.equals(KindWord.OrMode.MODE)) {
-      Answer answer = context.send(CliContext.newRequest("mode"));
+    Optional<String> name = ScopeArgument.parse(scope, kindOrMode);
+    if (kindOrMode.equals(RecordKindArgument.OrMode.MODE)) {
+      DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("mode"));
       if (context.isJson()) {
         context.printVersionedJson(answer.result());
       } else {
         context.printLegacy(new ModeResponse(answer.result()).mode());
       }
-      return answer.exit();
+      return answer.exitCode();
     }
-    ObjectNode request = CliContext.newRequest("show").put("kind", what);
+    ObjectNode request = CliContext.newRequest("show").put("kind", kindOrMode);
     if (reveal) {
       request.put("reveal", true);
     }
     name.ifPresent(one -> request.put("scope", one));
-    ItemPrinter plain = context.isJson() ? new ItemPrinter.Json(context) : OldPrinter.show(context);
-    ItemPrinter printer = Nothing.said(context, what, name, plain);
-    Answer answer = context.send(request, printer::item);
-    printer.end();
-    return answer.exit();
+    ItemPrinter plain =
+        context.isJson()
+            ? new ItemPrinter.Json(context)
+            : LegacyItemPrinter.forShowCommand(context);
+    ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kindOrMode, name, plain);
+    DaemonResponse answer = context.sendRequestWithFile(request, printer::printItem);
+    printer.finish();
+    return answer.exitCode();
   }
 }

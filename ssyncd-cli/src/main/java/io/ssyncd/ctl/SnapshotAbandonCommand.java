@@ -24,12 +24,12 @@ final class SnapshotAbandonCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Answer answer = context.send(CliContext.newRequest("snapshot-abandon"));
+    DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("snapshot-abandon"));
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     } else if (!new SnapshotResponse(answer.result()).abandoned()) {
       context.err().println("There is no unfinished restore to discard.");
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 }

@@ -48,7 +48,7 @@ final class SnapshotRestoreCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    SavedTable saved = SavedFile.read(file, record -> {});
+    SavedTable saved = SavedSnapshotFile.read(file, record -> {});
     String question =
         "Replace all records in the cluster with the "
             + saved.records()
@@ -61,7 +61,8 @@ final class SnapshotRestoreCommand extends BaseCommand {
       return 0;
     }
     ObjectNode request = CliContext.newRequest("snapshot-restore").put("otherCluster", force);
-    Answer answer = context.upload(request, file, "restoring " + saved.records() + " records");
+    DaemonResponse answer =
+        context.upload(request, file, "restoring " + saved.records() + " records");
     if (context.isJson()) {
       context.printJson(answer.result());
     } else {
@@ -70,10 +71,10 @@ final class SnapshotRestoreCommand extends BaseCommand {
           .err()
           .println(
               "restored "
-                  + SavedFile.describe(restored)
+                  + SavedSnapshotFile.describe(restored)
                   + "; records kept because they are newer than the file: "
                   + restored.kept());
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.ctl;
 
 import io.ssyncd.cli.response.SnapshotResponse;
 import io.ssyncd.cli.response.SnapshotResponse.Chunk;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.table.SavedTable;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -56,19 +56,22 @@ final class SnapshotSaveCommand extends BaseCommand {
     Path target = file.toAbsolutePath();
     if (!force && Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
       throw new ControlException(
-          Exit.CANNOT_CREATE, "exists", file + " already exists. Use --force to replace it.");
+          ExitCode.CANNOT_CREATE, "exists", file + " already exists. Use --force to replace it.");
     }
-    Path beside = null;
+    Path temporaryFile = null;
     try {
       // Files.createTempFile makes the file readable only by its owner.
-      beside =
+      temporaryFile =
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
-      Answer answer = fetch(context, beside);
-      SavedTable unused = SavedFile.verify(beside, record -> {});
+      DaemonResponse answer = downloadSnapshot(context, temporaryFile);
+      SavedTable unused = SavedSnapshotFile.verify(temporaryFile, record -> {});
       Files.move(
-          beside, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-      sync(Objects.requireNonNull(target.getParent()));
+          temporaryFile,
+          target,
+          StandardCopyOption.ATOMIC_MOVE,
+          StandardCopyOption.REPLACE_EXISTING);
+      fsyncDirectory(Objects.requireNonNull(target.getParent()));
       if (context.isJson()) {
         context.printJson(answer.result());
       } else {
@@ -76,31 +79,32 @@ final class SnapshotSaveCommand extends BaseCommand {
             .err()
             .println(
                 "saved "
-                    + SavedFile.describe(new SnapshotResponse(answer.result()))
+                    + SavedSnapshotFile.describe(new SnapshotResponse(answer.result()))
                     + " to "
                     + file);
       }
-      return answer.exit();
+      return answer.exitCode();
     } catch (IOException e) {
-      throw failure(e);
+      throw toControlException(e);
     } finally {
-      drop(beside);
+      deleteTemporaryFile(temporaryFile);
     }
   }
 
-  private static Answer fetch(CliContext context, Path to) throws ControlException, IOException {
+  private static DaemonResponse downloadSnapshot(CliContext context, Path to)
+      throws ControlException, IOException {
     try (FileChannel channel = FileChannel.open(to, StandardOpenOption.WRITE);
         OutputStream out = Channels.newOutputStream(channel);
-        Progress progress = context.progress("saving")) {
+        TerminalProgressLine progress = context.startProgress("saving")) {
       IOException[] failed = new IOException[1];
-      Answer answer =
-          context.send(
+      DaemonResponse answer =
+          context.sendRequestWithFile(
               CliContext.newRequest("snapshot-save"),
               item -> {
                 try {
                   if (failed[0] == null) {
                     out.write(new Chunk(item).data());
-                    progress.at(channel.position() / 1024 + " KiB");
+                    progress.setDetail(channel.position() / 1024 + " KiB");
                   }
                 } catch (IOException e) {
                   failed[0] = e;
@@ -114,29 +118,33 @@ final class SnapshotSaveCommand extends BaseCommand {
     }
   }
 
-  private static void sync(Path directory) throws IOException {
+  private static void fsyncDirectory(Path directory) throws IOException {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);
     }
   }
 
-  private ControlException failure(IOException e) {
+  private ControlException toControlException(IOException e) {
     if (e instanceof AccessDeniedException) {
       return new ControlException(
-          Exit.NO_PERMISSION, "no-permission", "Cannot create " + file + ": permission denied.");
+          ExitCode.NO_PERMISSION,
+          "no-permission",
+          "Cannot create " + file + ": permission denied.");
     }
-    String why = e instanceof NoSuchFileException ? "the directory does not exist" : IoReason.of(e);
+    String why =
+        e instanceof NoSuchFileException ? "the directory does not exist" : IoErrorText.of(e);
     return new ControlException(
-        Exit.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + why + ".");
+        ExitCode.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + why + ".");
   }
 
-  private static void drop(@Nullable Path beside) {
+  private static void deleteTemporaryFile(@Nullable Path temporaryFile) {
     try {
-      if (beside != null) {
-        Files.deleteIfExists(beside);
+      if (temporaryFile != null) {
+        Files.deleteIfExists(temporaryFile);
       }
     } catch (IOException e) {
-      throw new java.io.UncheckedIOException("cannot remove the temporary file " + beside, e);
+      throw new java.io.UncheckedIOException(
+          "cannot remove the temporary file " + temporaryFile, e);
     }
   }
 }

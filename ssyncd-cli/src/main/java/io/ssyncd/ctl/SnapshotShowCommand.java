@@ -2,11 +2,11 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ScopeCount;
 import io.ssyncd.cli.response.SnapshotResponse;
-import io.ssyncd.daemon.control.Exit;
-import io.ssyncd.daemon.control.SavedJson;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.SavedSnapshotJson;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
@@ -45,12 +45,12 @@ final class SnapshotShowCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     SortedMap<Scope, Long> counts = new TreeMap<>();
     SavedTable saved =
-        SavedFile.read(
+        SavedSnapshotFile.read(
             file,
             record ->
                 counts.merge(
                     new Scope(record.key().kind(), record.key().scopeName()), 1L, Long::sum));
-    ObjectNode result = SavedJson.of(saved);
+    ObjectNode result = SavedSnapshotJson.of(saved);
     ArrayNode scopes = result.putArray("scopes");
     counts.forEach(
         (scope, records) ->
@@ -60,20 +60,24 @@ final class SnapshotShowCommand extends BaseCommand {
                 .put("scope", scope.name())
                 .put("records", records));
     return context.print(
-        new Answer(Exit.OK, result), json -> SnapshotShowCommand.text(new SnapshotResponse(json)));
+        new DaemonResponse(ExitCode.OK, result),
+        json -> SnapshotShowCommand.formatSummary(new SnapshotResponse(json)));
   }
 
-  private static String text(SnapshotResponse saved) {
-    Grid grid =
-        Grid.of(Grid.left("KIND", 8), Grid.left(FeedsText.HEADING, 48), Grid.right("RECORDS", 12));
+  private static String formatSummary(SnapshotResponse saved) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("KIND", 8),
+            TextGrid.leftColumn(FeedsText.HEADING, 48),
+            TextGrid.rightColumn("RECORDS", 12));
     for (ScopeCount each : saved.scopes()) {
-      grid.row(each.kind(), each.scope(), each.records());
+      grid.addRow(each.kind(), each.scope(), each.records());
     }
-    return SavedFile.describe(saved)
+    return SavedSnapshotFile.describe(saved)
         + ", saved by "
-        + Foreign.shown(saved.member())
+        + TerminalEscaper.escape(saved.member())
         + " at "
-        + Ages.second(saved.savedAt())
+        + TimeText.formatTimestamp(saved.savedAt())
         + "\n\n"
         + grid;
   }

@@ -29,20 +29,21 @@ final class StartCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Answer answer = ask(context);
+    DaemonResponse answer = sendStartRequest(context);
     boolean first = new StartStopResponse(answer.result()).first();
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     } else {
-      boolean already = !first && !feed.http();
+      boolean already = !first && !feed.isHttp();
       context.printLegacyOrPlain(
-          old(first), (already ? "Already replicating " : "Started replicating ") + feed + ".");
+          legacyOutput(first),
+          (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 
-  private String old(boolean first) {
-    if (feed.http()) {
+  private String legacyOutput(boolean first) {
+    if (feed.isHttp()) {
       return (first ? "starting http sync service\n" : "") + "http farm added";
     }
     return first ? "" : feed.kind() + " sync service is already running";
@@ -52,11 +53,11 @@ final class StartCommand extends BaseCommand {
    * Sends the request. If the daemon refuses a farm, also prints the legacy C++ tool's error line
    * for scripts.
    */
-  private Answer ask(CliContext context) throws ControlException {
+  private DaemonResponse sendStartRequest(CliContext context) throws ControlException {
     try {
-      return context.send(feed.request("start"));
+      return context.sendRequestWithFile(feed.buildRequest("start"));
     } catch (ControlException e) {
-      if (feed.http()
+      if (feed.isHttp()
           && !context.isJson()
           && !context.isInteractive()
           && e.code().equals(ControlException.REFUSED)) {

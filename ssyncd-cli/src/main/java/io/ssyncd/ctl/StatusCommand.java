@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.ClusterView;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import java.time.Duration;
 import java.time.Instant;
 import picocli.CommandLine.Command;
@@ -27,10 +27,10 @@ import picocli.CommandLine.Option;
       "unknown (permission denied, or no response)."
     })
 final class StatusCommand extends BaseCommand {
-  private static final int MOST_ROWS = 10;
+  private static final int DEFAULT_MAX_ROWS = 10;
 
   /** The time that a newly started member needs to contact a quorum, if a quorum is reachable. */
-  private static final Duration TO_HEAR = Duration.ofSeconds(5);
+  private static final Duration STARTUP_QUORUM_WAIT = Duration.ofSeconds(5);
 
   @Option(
       names = "--all",
@@ -48,12 +48,12 @@ final class StatusCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     try {
-      Answer answer = ask(context);
-      int rows = all ? Integer.MAX_VALUE : MOST_ROWS;
+      DaemonResponse answer = fetchStatus(context);
+      int rows = all ? Integer.MAX_VALUE : DEFAULT_MAX_ROWS;
       Verbosity verbosity = verbose ? Verbosity.VERBOSE : Verbosity.NORMAL;
       return context.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbosity));
     } catch (ControlException e) {
-      return absent(context, e);
+      return reportFailure(context, e);
     }
   }
 
@@ -61,32 +61,33 @@ final class StatusCommand extends BaseCommand {
    * Requests the status. Retries briefly if a newly started daemon reports no quorum, because that
    * daemon may not have contacted the other members yet.
    */
-  static Answer ask(CliContext context) throws ControlException {
-    StartingDaemon starting = new StartingDaemon(TO_HEAR);
+  static DaemonResponse fetchStatus(CliContext context) throws ControlException {
+    DaemonStartupWait starting = new DaemonStartupWait(STARTUP_QUORUM_WAIT);
     ObjectNode request = CliContext.newRequest("status").put("details", !context.isJson());
-    Answer answer = context.send(request);
-    while (lacksQuorum(answer) && starting.awaited()) {
-      answer = context.send(request);
+    DaemonResponse answer = context.sendRequestWithFile(request);
+    while (lacksQuorum(answer) && starting.pauseIfDaemonIsStarting()) {
+      answer = context.sendRequestWithFile(request);
     }
     return answer;
   }
 
-  private static boolean lacksQuorum(Answer answer) {
-    return answer.exit() == Exit.NO_QUORUM && !new ClusterView(answer.result()).members().isEmpty();
+  private static boolean lacksQuorum(DaemonResponse answer) {
+    return answer.exitCode() == ExitCode.NO_QUORUM
+        && !new ClusterView(answer.result()).members().isEmpty();
   }
 
-  private static int absent(CliContext context, ControlException e) {
+  private static int reportFailure(CliContext context, ControlException e) {
     if (context.isJson()) {
       context.printJson(
           JsonNodeFactory.instance.objectNode().put("version", 1).put("error", e.code()));
     } else {
       context.err().println("ssyncdctl: " + e.getMessage());
     }
-    return exit(e);
+    return exitCodeFor(e);
   }
 
   /** Returns the exit code of {@code status} and {@code health} for a failed status request. */
-  static int exit(ControlException e) {
-    return e.exit() == Exit.ABSENT ? Exit.NOT_RUNNING : Exit.UNKNOWN;
+  static int exitCodeFor(ControlException e) {
+    return e.exitCode() == ExitCode.ABSENT ? ExitCode.NOT_RUNNING : ExitCode.UNKNOWN;
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.ReadinessVerdicts;
-import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.ReadinessSummary;
+import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.Keepalived;
@@ -27,59 +27,61 @@ final class StatusText {
   private final StringBuilder out = new StringBuilder();
   private final StatusResponse status;
   private final Instant now;
-  private final int mostRows;
+  private final int maxRows;
 
-  private StatusText(StatusResponse status, Instant now, int mostRows) {
+  private StatusText(StatusResponse status, Instant now, int maxRows) {
     this.status = status;
     this.now = now;
-    this.mostRows = mostRows;
+    this.maxRows = maxRows;
   }
 
   /**
    * Renders the daemon's response.
    *
-   * @param mostRows the maximum number of rows in a table
+   * @param maxRows the maximum number of rows in a table
    */
-  static String of(Answer answer, Instant now, int mostRows, Verbosity verbosity) {
+  static String of(DaemonResponse answer, Instant now, int maxRows, Verbosity verbosity) {
     boolean verbose = verbosity == Verbosity.VERBOSE;
     StatusResponse status = new StatusResponse(answer.result());
-    StatusText text = new StatusText(status, now, mostRows);
-    text.out.append(Prose.of("", "  ", Headline.of(answer))).append('\n');
-    text.answers();
+    StatusText text = new StatusText(status, now, maxRows);
+    text.out.append(WordWrapper.wrap("", "  ", StatusHeadline.of(answer))).append('\n');
+    text.appendSummary();
     if (verbose) {
-      text.internals();
+      text.appendInternals();
     }
     if (!status.members().isEmpty()) {
-      text.members();
+      text.appendMemberTable();
       if (verbose) {
-        text.positions();
+        text.appendLogPositionTable();
       }
     }
-    text.out.append(FeedsText.of(status, now, mostRows, verbosity));
-    text.materialise(verbose);
-    text.plannedCosts();
+    text.out.append(FeedsText.format(status, now, maxRows, verbosity));
+    text.appendStandbySync(verbose);
+    text.appendFailoverCosts();
     text.out.append(WarningsText.of(status.warnings()));
     return text.out.toString();
   }
 
-  private void answers() {
-    fact("Member  ", Columns.fit(status.node(), 24) + " (this host)");
-    fact("Leader  ", Verdicts.leader(status, Columns::name));
-    vip(status.keepalived());
-    fact("Quorum  ", Verdicts.quorum(status));
-    fact("Records ", Verdicts.sync(status, Columns::name));
+  private void appendSummary() {
+    appendLabeledLine("Member  ", ColumnText.abbreviate(status.node(), 24) + " (this host)");
+    appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
+    appendVipHolder(status.keepalived());
+    appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
+    appendLabeledLine("Records ", StatusSummary.describeSync(status, ColumnText::abbreviateName));
     if (!status.files().isEmpty()) {
-      fact("Files   ", Verdicts.files(status, Columns::name));
+      appendLabeledLine(
+          "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
     }
-    status.datasets().forEach(set -> fact("Dataset ", DataText.brief(set)));
+    status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
     if (!status.awaited().isEmpty()) {
-      fact("Upgrade ", Verdicts.upgrade(status, Columns::name));
+      appendLabeledLine(
+          "Upgrade ", StatusSummary.describeUpgrade(status, ColumnText::abbreviateName));
     }
   }
 
-  private void internals() {
-    fact("State   ", status.role() + ", " + status.state() + since());
-    fact(
+  private void appendInternals() {
+    appendLabeledLine("State   ", status.role() + ", " + status.state() + formatStateAge());
+    appendLabeledLine(
         "Raft    ",
         "term "
             + status.term()
@@ -91,43 +93,49 @@ final class StatusText {
             + status.appliedIndex());
     Keepalived keepalived = status.keepalived();
     for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
-      fact("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
+      appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
     }
     if (keepalived.hasTrack()) {
-      fact("Track   ", keepalived.track() + ": " + keepalived.trackWhy());
+      appendLabeledLine("Track   ", keepalived.track() + ": " + keepalived.trackWhy());
     }
   }
 
-  private String since() {
+  private String formatStateAge() {
     String since = status.stateSince();
     try {
       Duration age = Duration.between(Instant.parse(since), now);
-      return " since " + Ages.second(since) + " (" + Ages.of(age) + ")";
+      return " since "
+          + TimeText.formatTimestamp(since)
+          + " ("
+          + TimeText.formatDuration(age)
+          + ")";
     } catch (DateTimeParseException none) {
       return "";
     }
   }
 
-  private void fact(String what, String text) {
-    out.append(Prose.of(what + " ", " ".repeat(9), text));
+  private void appendLabeledLine(String label, String text) {
+    out.append(WordWrapper.wrap(label + " ", " ".repeat(9), text));
   }
 
   /**
    * Appends the line that names the VIP holder. The line is omitted if no member is known to
    * monitor a VIP.
    */
-  private void vip(Keepalived keepalived) {
+  private void appendVipHolder(Keepalived keepalived) {
     String local = keepalived.vip();
     List<String> holders = new ArrayList<>();
     for (MemberView member : status.members()) {
       boolean holds =
           isSelf(member) ? local.equals("here") : member.reachable() && member.holdsVip();
       if (holds) {
-        holders.add(Columns.name(member.name()));
+        holders.add(ColumnText.abbreviateName(member.name()));
       }
     }
     if (!holders.isEmpty()) {
-      fact("VIP     ", "on " + Verdicts.names(holders) + fault(keepalived));
+      appendLabeledLine(
+          "VIP     ",
+          "on " + StatusSummary.joinNames(holders) + describeKeepalivedFault(keepalived));
     } else if (!local.equals("unwatched")) {
       String where =
           switch (local) {
@@ -135,7 +143,7 @@ final class StatusText {
             case "elsewhere" -> "not on this host";
             default -> "holder unknown";
           };
-      fact("VIP     ", where + fault(keepalived));
+      appendLabeledLine("VIP     ", where + describeKeepalivedFault(keepalived));
     }
   }
 
@@ -143,7 +151,7 @@ final class StatusText {
    * Describes why keepalived is in the FAULT state, or returns an empty string. With {@code gate =
    * strict}, ssyncd deliberately keeps standbys in FAULT, which is not reported as an error.
    */
-  private static String fault(Keepalived keepalived) {
+  private static String describeKeepalivedFault(Keepalived keepalived) {
     if (keepalived.track() <= TRACK_FAULT) {
       return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy();
     }
@@ -159,27 +167,27 @@ final class StatusText {
     return member.name().equals(status.node());
   }
 
-  private void members() {
-    Grid grid =
-        Grid.of(
-            Grid.left("MEMBER", 14),
-            Grid.left("ROLE", 9),
-            Grid.left("READINESS", 11),
-            Grid.left("LAST CONTACT", 12),
-            Grid.left("ADDRESS", ADDRESS_WIDTH));
+  private void appendMemberTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 14),
+            TextGrid.leftColumn("ROLE", 9),
+            TextGrid.leftColumn("READINESS", 11),
+            TextGrid.leftColumn("LAST CONTACT", 12),
+            TextGrid.leftColumn("ADDRESS", ADDRESS_WIDTH));
     int rows = 0;
     for (MemberView member : status.members()) {
-      if (rows++ < mostRows) {
-        grid.rowWithLongEnd(
+      if (rows++ < maxRows) {
+        grid.addRowWrappingLastCell(
             member.name(),
             MembersText.role(member),
-            ReadinessVerdicts.word(member),
+            ReadinessSummary.label(member),
             lastContact(member),
             member.address());
       }
     }
-    if (rows > mostRows) {
-      grid.line("and " + (rows - mostRows) + " more; see ssyncdctl members");
+    if (rows > maxRows) {
+      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl members");
     }
     out.append('\n').append(grid);
   }
@@ -189,26 +197,26 @@ final class StatusText {
       return "(this host)";
     }
     OptionalLong ms = member.lastContactMs();
-    return ms.isPresent() ? Ages.ago(Duration.ofMillis(ms.getAsLong())) : "-";
+    return ms.isPresent() ? TimeText.formatAgo(Duration.ofMillis(ms.getAsLong())) : "-";
   }
 
-  private void positions() {
-    Grid grid =
-        Grid.of(
-            Grid.left("MEMBER", 14),
-            Grid.left("STATE", 9),
-            Grid.right("APPLIED INDEX", 14),
-            Grid.right("LAG ENTRIES", 12),
-            Grid.right("LAG MS", 8));
+  private void appendLogPositionTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 14),
+            TextGrid.leftColumn("STATE", 9),
+            TextGrid.rightColumn("APPLIED INDEX", 14),
+            TextGrid.rightColumn("LAG ENTRIES", 12),
+            TextGrid.rightColumn("LAG MS", 8));
     int rows = 0;
     for (MemberView member : status.members()) {
-      if (rows++ < mostRows) {
-        grid.row(
+      if (rows++ < maxRows) {
+        grid.addRow(
             member.name(),
             member.state(),
-            MembersText.number(member.appliedIndex()),
-            MembersText.lag(member, member.lagEntries()),
-            MembersText.lag(member, member.lagMs()));
+            MembersText.numberOrDash(member.appliedIndex()),
+            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagMs()));
       }
     }
     out.append('\n').append(grid);
@@ -218,7 +226,7 @@ final class StatusText {
    * Appends a line for each farm or table whose standby sync (writing replicated records to the
    * local proxy or kernel) is paused. In verbose mode, appends the lag of all of them.
    */
-  private void materialise(boolean verbose) {
+  private void appendStandbySync(boolean verbose) {
     for (StandbySync sink : status.standbySyncs()) {
       boolean paused = sink.isPaused();
       String lag = sink.lagEntries() + " log entries behind";
@@ -230,17 +238,17 @@ final class StatusText {
                   ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.pauseReason()
                   : lag + ".");
       if (paused || verbose) {
-        out.append(Prose.of("", "  ", text));
+        out.append(WordWrapper.wrap("", "  ", text));
       }
     }
   }
 
-  private void plannedCosts() {
-    List<String> costs = ReadinessVerdicts.plannedCosts(status);
-    costs.stream().limit(mostRows).forEach(cost -> out.append(Prose.of("", "  ", cost)));
-    if (costs.size() > mostRows) {
+  private void appendFailoverCosts() {
+    List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
+    costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.wrap("", "  ", cost)));
+    if (costs.size() > maxRows) {
       out.append("and ")
-          .append(costs.size() - mostRows)
+          .append(costs.size() - maxRows)
           .append(" more; see ssyncdctl status --all\n");
     }
   }

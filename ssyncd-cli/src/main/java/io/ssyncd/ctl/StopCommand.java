@@ -27,7 +27,7 @@ final class StopCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Answer answer = context.send(feed.request("stop"));
+    DaemonResponse answer = context.sendRequestWithFile(feed.buildRequest("stop"));
     boolean none = new StartStopResponse(answer.result()).first();
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
@@ -37,9 +37,9 @@ final class StopCommand extends BaseCommand {
           "Replication of " + feed + " was already stopped.");
     } else {
       context.printLegacyOrPlain(
-          feed.http() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
+          feed.isHttp() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 }

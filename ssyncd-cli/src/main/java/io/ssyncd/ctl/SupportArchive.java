@@ -21,7 +21,7 @@ final class SupportArchive implements AutoCloseable {
   private final Map<String, String> missing = new LinkedHashMap<>();
 
   /** Supplies the content of one archive entry, and may fail. */
-  interface Text {
+  interface TextSupplier {
     String get() throws IOException;
   }
 
@@ -43,7 +43,7 @@ final class SupportArchive implements AutoCloseable {
   }
 
   /** Adds an entry. If the supplier fails, the entry contains the error message instead. */
-  void add(String name, Text text) throws IOException {
+  void add(String name, TextSupplier text) throws IOException {
     String found;
     try {
       found = text.get();
@@ -57,7 +57,7 @@ final class SupportArchive implements AutoCloseable {
   }
 
   /** Returns the error message of each entry that could not be collected, keyed by entry name. */
-  Map<String, String> missing() {
+  Map<String, String> failedEntries() {
     return missing;
   }
 

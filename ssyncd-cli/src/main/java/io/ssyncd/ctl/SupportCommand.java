@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.SupportResult;
 import io.ssyncd.daemon.Version;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -54,21 +54,21 @@ import picocli.CommandLine.Parameters;
       "Exit codes: 0 created; 73 the file already exists or cannot be created."
     })
 final class SupportCommand extends BaseCommand {
-  private static final int METRICS_PATIENCE_MS = 10_000;
+  private static final int METRICS_TIMEOUT_MS = 10_000;
 
   /**
    * Matches log lines of release 1.0.0 that contain a record or a hook's output, because such lines
    * remain in the log after an upgrade. Later releases mark sensitive text with {@link
    * Redaction#quote} instead.
    */
-  private static final Pattern QUOTE_OF_1_0 =
+  private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
 
   /**
    * Matches the arguments of a hook command, which are removed because they may contain access
    * tokens.
    */
-  private static final Pattern ARGUMENTS =
+  private static final Pattern HOOK_ARGUMENTS =
       Pattern.compile("^\\[([^,\\]]*), .*\\]$", Pattern.DOTALL);
 
   @Parameters(
@@ -96,47 +96,50 @@ final class SupportCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Path target = file == null ? Path.of("ssyncd-support-" + now() + ".zip") : file;
+    Path target = file == null ? Path.of("ssyncd-support-" + fileNameTimestamp() + ".zip") : file;
     ObjectNode result =
         JsonNodeFactory.instance.objectNode().put("version", 1).put("file", target.toString());
     boolean begun = false;
     try (SupportArchive archive = new SupportArchive(target);
-        Progress progress = context.progress("collecting")) {
+        TerminalProgressLine progress = context.startProgress("collecting")) {
       begun = true;
-      progress.at("configuration");
-      archive.add("configuration.txt", this::configuration);
-      progress.at("status and metrics");
-      archive.add("status.json", () -> status(context));
-      archive.add("metrics.txt", this::metrics);
-      progress.at("logs");
-      archive.add("journal.txt", SupportCommand::journal);
+      progress.setDetail("configuration");
+      archive.add("configuration.txt", this::collectConfiguration);
+      progress.setDetail("status and metrics");
+      archive.add("status.json", () -> collectStatus(context));
+      archive.add("metrics.txt", this::collectMetrics);
+      progress.setDetail("logs");
+      archive.add("journal.txt", SupportCommand::collectJournal);
       if (Files.exists(logFile)) {
-        archive.add("log.txt", () -> withoutQuotes(HostFacts.end(logFile)));
+        archive.add("log.txt", () -> redact(HostDiagnostics.readTail(logFile)));
       }
-      progress.at("versions and kernel settings");
+      progress.setDetail("versions and kernel settings");
       archive.add(
-          "versions.txt", () -> new Version().getVersion()[0] + "\n" + HostFacts.versions());
-      archive.add("kernel.txt", HostFacts::settings);
-      archive.add("units.txt", SupportCommand::units);
-      archive.missing().forEach(result.putObject("missing")::put);
+          "versions.txt",
+          () -> new Version().getVersion()[0] + "\n" + HostDiagnostics.readSoftwareVersions());
+      archive.add("kernel.txt", HostDiagnostics::readKernelSettings);
+      archive.add("units.txt", SupportCommand::collectSystemdUnits);
+      archive.failedEntries().forEach(result.putObject("missing")::put);
     } catch (FileAlreadyExistsException e) {
-      throw new ControlException(Exit.CANNOT_CREATE, "cannot-create", target + " already exists.");
-    } catch (IOException e) {
-      String half = begun ? dropped(target) : "";
       throw new ControlException(
-          Exit.CANNOT_CREATE,
+          ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
+    } catch (IOException e) {
+      String half = begun ? deleteIncompleteArchive(target) : "";
+      throw new ControlException(
+          ExitCode.CANNOT_CREATE,
           "cannot-create",
-          "Cannot create " + target + ": " + IoReason.of(e) + "." + half);
+          "Cannot create " + target + ": " + IoErrorText.of(e) + "." + half);
     }
     return context.print(
-        new Answer(Exit.OK, result), json -> SupportCommand.text(new SupportResult(json)));
+        new DaemonResponse(ExitCode.OK, result),
+        json -> SupportCommand.formatResult(new SupportResult(json)));
   }
 
   /**
    * Deletes a partly written archive, which would block the next attempt. Returns a sentence for
    * the error message if the deletion fails.
    */
-  private static String dropped(Path target) {
+  private static String deleteIncompleteArchive(Path target) {
     try {
       Files.deleteIfExists(target);
       return "";
@@ -145,25 +148,25 @@ final class SupportCommand extends BaseCommand {
     }
   }
 
-  private static String now() {
+  private static String fileNameTimestamp() {
     return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
   }
 
-  private static String text(SupportResult result) {
+  private static String formatResult(SupportResult result) {
     StringBuilder out = new StringBuilder(result.file() + "\n");
     result
         .missing()
         .forEach(
             (part, reason) ->
                 out.append("Could not collect " + part + ": ")
-                    .append(Foreign.shown(reason) + "\n"));
+                    .append(TerminalEscaper.escape(reason) + "\n"));
     return out.toString();
   }
 
-  private String configuration() throws IOException {
+  private String collectConfiguration() throws IOException {
     StringBuilder all =
         new StringBuilder("Effective settings of " + config + ", including defaults\n\n");
-    settings()
+    readSettings()
         .values()
         .forEach(
             (key, value) ->
@@ -175,10 +178,10 @@ final class SupportCommand extends BaseCommand {
   }
 
   private static String withoutArguments(String command) {
-    return ARGUMENTS.matcher(command).replaceFirst("[$1, ...]");
+    return HOOK_ARGUMENTS.matcher(command).replaceFirst("[$1, ...]");
   }
 
-  private Settings settings() throws IOException {
+  private Settings readSettings() throws IOException {
     try {
       return SettingsFile.read(config);
     } catch (SettingsException e) {
@@ -186,40 +189,40 @@ final class SupportCommand extends BaseCommand {
     }
   }
 
-  private static String status(CliContext context) throws IOException {
+  private static String collectStatus(CliContext context) throws IOException {
     try {
-      ObjectNode status = context.send(CliContext.newRequest("status")).result();
+      ObjectNode status = context.sendRequestWithFile(CliContext.newRequest("status")).result();
       for (String examples : List.of("examples", "planned")) {
         status.findParents(examples).forEach(its -> ((ObjectNode) its).remove(examples));
       }
-      return JsonText.of(withoutQuotes(status)) + "\n";
+      return JsonText.serialize(redact(status)) + "\n";
     } catch (ControlException e) {
       throw new IOException(e.getMessage(), e);
     }
   }
 
   /** Removes sensitive text from every string of the JSON document, in place. */
-  private static JsonNode withoutQuotes(JsonNode node) {
+  private static JsonNode redact(JsonNode node) {
     if (node instanceof ObjectNode object) {
-      object.properties().forEach(field -> field.setValue(withoutQuotes(field.getValue())));
+      object.properties().forEach(field -> field.setValue(redact(field.getValue())));
     } else if (node instanceof ArrayNode array) {
       for (int i = 0; i < array.size(); i++) {
-        array.set(i, withoutQuotes(array.get(i)));
+        array.set(i, redact(array.get(i)));
       }
     }
-    return node.isTextual() ? TextNode.valueOf(withoutQuotes(node.asText())) : node;
+    return node.isTextual() ? TextNode.valueOf(redact(node.asText())) : node;
   }
 
-  private static String withoutQuotes(String text) {
+  private static String redact(String text) {
     return Arrays.stream(text.split("\n", -1))
         .map(Redaction::withoutQuote)
-        .map(line -> QUOTE_OF_1_0.matcher(line).replaceFirst("$1(left out)"))
+        .map(line -> SENSITIVE_LOG_TEXT_1_0.matcher(line).replaceFirst("$1(left out)"))
         .collect(Collectors.joining("\n"));
   }
 
-  private String metrics() throws IOException {
+  private String collectMetrics() throws IOException {
     InetSocketAddress at =
-        settings()
+        readSettings()
             .metrics()
             .orElseThrow(() -> new IOException("metrics are disabled (metrics.listen = off)"));
     InetAddress host =
@@ -235,23 +238,23 @@ final class SupportCommand extends BaseCommand {
                 + at.getPort()
                 + "/metrics");
     URLConnection connection = metrics.toURL().openConnection();
-    connection.setConnectTimeout(METRICS_PATIENCE_MS);
-    connection.setReadTimeout(METRICS_PATIENCE_MS);
+    connection.setConnectTimeout(METRICS_TIMEOUT_MS);
+    connection.setReadTimeout(METRICS_TIMEOUT_MS);
     try (InputStream in = connection.getInputStream()) {
-      return new String(in.readNBytes(HostFacts.MAX_BYTES), StandardCharsets.UTF_8);
+      return new String(in.readNBytes(HostDiagnostics.MAX_BYTES), StandardCharsets.UTF_8);
     }
   }
 
-  private static String units() throws IOException {
+  private static String collectSystemdUnits() throws IOException {
     String properties =
         "Id,LoadState,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp,ExecMainStatus,StatusText,FragmentPath,DropInPaths,After";
-    return HostFacts.said(
+    return HostDiagnostics.runAndCaptureOutput(
         List.of("systemctl", "show", "--property=" + properties, "ssyncd", "keepalived", "pound"));
   }
 
-  private static String journal() throws IOException {
-    return withoutQuotes(
-        HostFacts.said(
+  private static String collectJournal() throws IOException {
+    return redact(
+        HostDiagnostics.runAndCaptureOutput(
             List.of(
                 "journalctl",
                 "--no-pager",

@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.HandoverResponse;
 import java.time.Duration;
 import java.util.List;
@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
     })
 final class SwitchCommand extends BaseCommand {
   /** The role that the local member should take: master (leader) or backup (follower). */
-  enum To {
+  enum TargetRole {
     MASTER,
     BACKUP;
 
@@ -45,7 +45,7 @@ final class SwitchCommand extends BaseCommand {
       index = "0",
       paramLabel = "master|backup",
       description = "The role that this member should take.")
-  private To to = To.MASTER;
+  private TargetRole to = TargetRole.MASTER;
 
   @Parameters(
       index = "1..*",
@@ -54,7 +54,7 @@ final class SwitchCommand extends BaseCommand {
       description =
           "The legacy tool's arguments (port P, or address A port P). They are accepted and"
               + " ignored.")
-  private List<String> old = List.of();
+  private List<String> legacyArguments = List.of();
 
   @Option(
       names = "--force",
@@ -66,22 +66,22 @@ final class SwitchCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      converter = Span.class,
+      converter = DurationArgument.class,
       description =
           "How long to wait for a successor that is catching up (default: ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    if (!old.isEmpty()) {
-      checkOldWords();
+    if (!legacyArguments.isEmpty()) {
+      validateLegacyArguments();
       context
           .err()
           .println(
               "ssyncdctl: Ignoring the address and port, because members already know each other's"
                   + " addresses.");
     }
-    Answer answer =
+    DaemonResponse answer =
         context.sendWithProgress(
             CliContext.newRequest("switch")
                 .put("to", to.name().toLowerCase(Locale.ROOT))
@@ -97,28 +97,30 @@ final class SwitchCommand extends BaseCommand {
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + Foreign.shown(handover.forced())
+                  + TerminalEscaper.escape(handover.forced())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 
-  private void checkOldWords() {
-    boolean master = to == To.MASTER;
+  private void validateLegacyArguments() {
+    boolean master = to == TargetRole.MASTER;
     boolean known =
         master
-            ? old.size() == 2 && old.get(0).equals("port") && isPort(old.get(1))
-            : old.size() == 4
-                && old.get(0).equals("address")
-                && old.get(2).equals("port")
-                && isPort(old.get(3));
+            ? legacyArguments.size() == 2
+                && legacyArguments.get(0).equals("port")
+                && isPort(legacyArguments.get(1))
+            : legacyArguments.size() == 4
+                && legacyArguments.get(0).equals("address")
+                && legacyArguments.get(2).equals("port")
+                && isPort(legacyArguments.get(3));
     if (!known) {
       throw usageError(
           "expected "
               + (master ? "switch master [port P]" : "switch backup [address A port P]")
               + ", not "
-              + Foreign.shown(String.join(" ", old)));
+              + TerminalEscaper.escape(String.join(" ", legacyArguments)));
     }
   }
 

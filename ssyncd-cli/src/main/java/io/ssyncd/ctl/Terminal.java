@@ -9,9 +9,9 @@ import java.util.Map;
  * @param in whether standard input is a terminal
  * @param out whether standard output is a terminal
  * @param err whether standard error is a terminal
- * @param moves whether the terminal can move the cursor
+ * @param supportsCursorMovement whether the terminal can move the cursor
  */
-record Terminal(boolean in, boolean out, boolean err, boolean moves) {
+record Terminal(boolean in, boolean out, boolean err, boolean supportsCursorMovement) {
   /**
    * The system property in which {@code bin/ssyncdctl} lists the file descriptors (0, 1, 2) that
    * are terminals.
@@ -19,7 +19,7 @@ record Terminal(boolean in, boolean out, boolean err, boolean moves) {
   static final String PROPERTY = "ssyncd.terminal";
 
   /** Returns the terminal capabilities of this process. */
-  static Terminal own() {
+  static Terminal current() {
     return of(System.getProperty(PROPERTY, ""), System.getenv());
   }
 

@@ -24,9 +24,9 @@ import picocli.CommandLine.Option;
       "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 69 the daemon has stopped."
     })
 final class TopCommand extends BaseCommand {
-  private static final int ALL = 10_000;
-  private static final Duration SHORTEST = Duration.ofSeconds(1);
-  private static final Duration LONGEST = Duration.ofSeconds(60);
+  private static final int UNLIMITED_LINES = 10_000;
+  private static final Duration MIN_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration MAX_INTERVAL = Duration.ofSeconds(60);
 
   @Option(
       names = "--once",
@@ -37,73 +37,74 @@ final class TopCommand extends BaseCommand {
       names = "--interval",
       paramLabel = "DURATION",
       defaultValue = "2s",
-      converter = Span.class,
+      converter = DurationArgument.class,
       description = "The refresh interval, from 1s to 60s (default: ${DEFAULT-VALUE}).")
   private Duration interval = Duration.ofSeconds(2);
 
   @Override
   protected int run(CliContext context) throws ControlException, InterruptedException {
-    if (interval.compareTo(SHORTEST) < 0 || interval.compareTo(LONGEST) > 0) {
+    if (interval.compareTo(MIN_INTERVAL) < 0 || interval.compareTo(MAX_INTERVAL) > 0) {
       throw usageError("--interval must be between 1s and 60s");
     }
-    Terminal terminal = Terminal.own();
+    Terminal terminal = Terminal.current();
     if (once || context.isJson() || !terminal.in() || !terminal.out()) {
-      return once(context);
+      return printOnce(context);
     }
-    return terminal.moves() ? live(context) : again(context);
+    return terminal.supportsCursorMovement() ? runFullScreen(context) : printRepeatedly(context);
   }
 
-  private Answer look(CliContext context) throws ControlException {
-    return context.send(CliContext.newRequest("top"));
+  private DaemonResponse fetchSample(CliContext context) throws ControlException {
+    return context.sendRequestWithFile(CliContext.newRequest("top"));
   }
 
-  private Integer once(CliContext context) throws ControlException, InterruptedException {
-    Answer before = look(context);
+  private Integer printOnce(CliContext context) throws ControlException, InterruptedException {
+    DaemonResponse before = fetchSample(context);
     Thread.sleep(interval.toMillis());
-    Answer after = look(context);
-    Rates rates = Rates.between(sample(before), sample(after));
+    DaemonResponse after = fetchSample(context);
+    ReplicationRates rates = ReplicationRates.between(sample(before), sample(after));
     if (context.isJson()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
       node.put("intervalMs", rates.interval().toMillis());
       node.put("entries", rates.entries());
       node.put("changes", rates.changes());
-      node.put("events", rates.allEvents());
+      node.put("events", rates.totalEventsPerSecond());
       context.printJson(document);
     } else {
-      context.printUtf8(TopText.of(sample(after), rates, ALL));
+      context.printUtf8(TopText.of(sample(after), rates, UNLIMITED_LINES));
     }
-    return after.exit();
+    return after.exitCode();
   }
 
   /**
    * Prints one report after another until interrupted. Used on terminals that cannot move the
    * cursor.
    */
-  private Integer again(CliContext context) throws ControlException, InterruptedException {
-    Answer before = look(context);
+  private Integer printRepeatedly(CliContext context)
+      throws ControlException, InterruptedException {
+    DaemonResponse before = fetchSample(context);
     while (true) {
       Thread.sleep(interval.toMillis());
-      Answer after = look(context);
-      Rates rates = Rates.between(sample(before), sample(after));
-      context.printUtf8(TopText.of(sample(after), rates, ALL) + "\n");
+      DaemonResponse after = fetchSample(context);
+      ReplicationRates rates = ReplicationRates.between(sample(before), sample(after));
+      context.printUtf8(TopText.of(sample(after), rates, UNLIMITED_LINES) + "\n");
       context.flush();
       before = after;
     }
   }
 
-  private Integer live(CliContext context) throws ControlException, InterruptedException {
-    try (Screen screen = Screen.open(System.out, System.in)) {
-      Answer before = look(context);
-      Rates rates = Rates.between(sample(before), sample(before));
+  private Integer runFullScreen(CliContext context) throws ControlException, InterruptedException {
+    try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
+      DaemonResponse before = fetchSample(context);
+      ReplicationRates rates = ReplicationRates.between(sample(before), sample(before));
       while (true) {
-        int lines = screen.lines();
+        int lines = screen.heightInLines();
         screen.draw(TopText.of(sample(before), rates, lines), lines);
-        if (screen.isLeft(interval.toMillis())) {
-          return before.exit();
+        if (screen.awaitQuitKey(interval.toMillis())) {
+          return before.exitCode();
         }
-        Answer after = look(context);
-        rates = Rates.between(sample(before), sample(after));
+        DaemonResponse after = fetchSample(context);
+        rates = ReplicationRates.between(sample(before), sample(after));
         before = after;
       }
     } catch (IOException e) {
@@ -112,11 +113,11 @@ final class TopCommand extends BaseCommand {
           .println(
               "ssyncdctl: Cannot control the terminal, so printing one report instead: "
                   + e.getMessage());
-      return once(context);
+      return printOnce(context);
     }
   }
 
-  private static TopResponse sample(Answer answer) {
+  private static TopResponse sample(DaemonResponse answer) {
     return new TopResponse(answer.result());
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.PlaceText;
-import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.ScopeCount;
 import io.ssyncd.cli.response.ScopeView;
@@ -23,13 +23,13 @@ import java.util.Map;
 final class TopText {
   private static final int MAX_MEMBERS = 5;
   private static final int MAX_FAILOVERS = 3;
-  private static final int LEAST_ROWS = 2;
+  private static final int MIN_ROWS = 2;
 
   private final TopResponse top;
-  private final Rates rates;
+  private final ReplicationRates rates;
   private final StringBuilder out = new StringBuilder();
 
-  private TopText(TopResponse top, Rates rates) {
+  private TopText(TopResponse top, ReplicationRates rates) {
     this.top = top;
     this.rates = rates;
   }
@@ -39,83 +39,84 @@ final class TopText {
    *
    * @param lines the maximum number of lines; a limit below 20 may be exceeded
    */
-  static String of(TopResponse top, Rates rates, int lines) {
+  static String of(TopResponse top, ReplicationRates rates, int lines) {
     TopText text = new TopText(top, rates);
-    text.head();
-    text.members();
-    String failovers = text.failovers();
-    int left = lines - text.used() - (int) failovers.lines().count() - 2;
-    List<Row> feeds = text.feedsByRecords();
+    text.appendHeader();
+    text.appendMemberTable();
+    String failovers = text.formatLeaderChanges();
+    int left = lines - text.usedLineCount() - (int) failovers.lines().count() - 2;
+    List<Row> feeds = text.feedsSortedByRecordCount();
     int backends = top.backends().size();
-    int half = Math.max(LEAST_ROWS, left / 2 - 2);
+    int half = Math.max(MIN_ROWS, left / 2 - 2);
     int ofFeeds = Math.min(feeds.size(), Math.max(half, left - backends - 4));
-    text.feeds(feeds, ofFeeds);
-    text.backends(Math.max(LEAST_ROWS, lines - text.used() - (int) failovers.lines().count() - 4));
+    text.appendFeedTable(feeds, ofFeeds);
+    text.appendBackendTable(
+        Math.max(MIN_ROWS, lines - text.usedLineCount() - (int) failovers.lines().count() - 4));
     text.out.append(failovers);
     return text.out.toString();
   }
 
-  private int used() {
+  private int usedLineCount() {
     return (int) out.chars().filter(c -> c == '\n').count();
   }
 
-  private void line(String text) {
-    out.append(Columns.fit(text, Columns.WIDTH)).append('\n');
+  private void appendLine(String text) {
+    out.append(ColumnText.abbreviate(text, ColumnText.MAX_LINE_WIDTH)).append('\n');
   }
 
-  private void head() {
-    line(
+  private void appendHeader() {
+    appendLine(
         "ssyncd "
-            + Columns.fit(top.node(), 20)
+            + ColumnText.abbreviate(top.node(), 20)
             + "  "
-            + Ages.second(top.at())
+            + TimeText.formatTimestamp(top.at())
             + "  "
             + top.state()
             + ", term "
             + top.term());
-    line("Leader " + Verdicts.leader(top, Columns::name));
-    line("Quorum " + Verdicts.quorum(top));
-    line(
+    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateName));
+    appendLine("Quorum " + StatusSummary.describeQuorum(top));
+    appendLine(
         "Per second: "
-            + Rates.text(rates.entries())
+            + ReplicationRates.formatRate(rates.entries())
             + " log entries, "
-            + Rates.text(rates.changes())
+            + ReplicationRates.formatRate(rates.changes())
             + " record changes, "
-            + Rates.text(rates.allEvents())
+            + ReplicationRates.formatRate(rates.totalEventsPerSecond())
             + " local events");
     List<WarningView> warnings = top.warnings();
     if (!warnings.isEmpty()) {
       List<String> codes = new ArrayList<>();
       warnings.forEach(warning -> codes.add(warning.code()));
-      line("Warnings: " + Verdicts.names(codes.stream().distinct().toList()));
+      appendLine("Warnings: " + StatusSummary.joinNames(codes.stream().distinct().toList()));
     }
   }
 
-  private void members() {
-    Grid grid =
-        Grid.of(
-            Grid.left("MEMBER", 24),
-            Grid.left("ROLE", 9),
-            Grid.left("STATE", 9),
-            Grid.left("UP", 3),
-            Grid.right("APPLIED", 12),
-            Grid.right("LAG", 8),
-            Grid.right("LAG MS", 8));
+  private void appendMemberTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 24),
+            TextGrid.leftColumn("ROLE", 9),
+            TextGrid.leftColumn("STATE", 9),
+            TextGrid.leftColumn("UP", 3),
+            TextGrid.rightColumn("APPLIED", 12),
+            TextGrid.rightColumn("LAG", 8),
+            TextGrid.rightColumn("LAG MS", 8));
     int rows = 0;
     for (MemberView member : top.members()) {
       if (rows++ < MAX_MEMBERS) {
-        grid.row(
+        grid.addRow(
             member.name(),
             MembersText.role(member),
             member.state(),
             member.reachable() ? "yes" : "NO",
-            MembersText.number(member.appliedIndex()),
-            MembersText.lag(member, member.lagEntries()),
-            MembersText.lag(member, member.lagMs()));
+            MembersText.numberOrDash(member.appliedIndex()),
+            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagMs()));
       }
     }
     if (rows > MAX_MEMBERS) {
-      grid.line("and " + (rows - MAX_MEMBERS) + " more");
+      grid.addLine("and " + (rows - MAX_MEMBERS) + " more");
     }
     out.append(grid);
   }
@@ -123,24 +124,24 @@ final class TopText {
   /** A row of the table of farms, tables and maps. The source may be absent. */
   private record Row(ScopeView scope, long records, SourceView source) {}
 
-  private List<Row> feedsByRecords() {
+  private List<Row> feedsSortedByRecordCount() {
     Map<String, SourceView> feeds = new HashMap<>();
-    top.feeds().forEach(feed -> feeds.put(Rates.name(feed), feed));
+    top.feeds().forEach(feed -> feeds.put(ReplicationRates.kindAndScopeLabel(feed), feed));
     List<Row> all = new ArrayList<>();
     for (ScopeCount scope : top.scopes()) {
-      SourceView feed = feeds.remove(Rates.name(scope));
+      SourceView feed = feeds.remove(ReplicationRates.kindAndScopeLabel(scope));
       all.add(new Row(scope, scope.records(), feed == null ? SourceView.absent() : feed));
     }
     for (SourceView feed : feeds.values()) {
-      all.add(new Row(feed, FeedsText.coversAll(feed) ? total(feed.kind()) : 0, feed));
+      all.add(new Row(feed, FeedsText.coversAll(feed) ? totalRecordsOfKind(feed.kind()) : 0, feed));
     }
     all.sort(
         Comparator.comparing((Row row) -> -row.records())
-            .thenComparing(row -> Rates.name(row.scope())));
+            .thenComparing(row -> ReplicationRates.kindAndScopeLabel(row.scope())));
     return all;
   }
 
-  private long total(String kind) {
+  private long totalRecordsOfKind(String kind) {
     long total = 0;
     for (ScopeCount scope : top.scopes()) {
       total += scope.kind().equals(kind) ? scope.records() : 0;
@@ -157,80 +158,86 @@ final class TopText {
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 
-  private void feeds(List<Row> feeds, int most) {
-    Grid grid =
-        Grid.of(
-            Grid.left(FeedsText.HEADING, 40),
-            Grid.right("RECORDS", 10),
-            Grid.left("LINK", 6),
-            Grid.left("INGEST", 7),
-            Grid.right("EVENTS/S", 12));
-    for (Row row : feeds.subList(0, Math.min(most, feeds.size()))) {
+  private void appendFeedTable(List<Row> feeds, int maxRows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn(FeedsText.HEADING, 40),
+            TextGrid.rightColumn("RECORDS", 10),
+            TextGrid.leftColumn("LINK", 6),
+            TextGrid.leftColumn("INGEST", 7),
+            TextGrid.rightColumn("EVENTS/S", 12));
+    for (Row row : feeds.subList(0, Math.min(maxRows, feeds.size()))) {
       SourceView feed = row.source();
       boolean fed = feed.hasConnected();
-      grid.row(
+      grid.addRow(
           FeedsText.label(row.scope()),
           row.records(),
           !fed ? "" : feed.connected() ? "up" : "DOWN",
           !fed ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
-          fed ? Rates.text(rates.events().getOrDefault(Rates.name(feed), 0.0)) : "");
+          fed
+              ? ReplicationRates.formatRate(
+                  rates.events().getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
+              : "");
     }
     out.append(grid);
-    more(feeds.size() - most);
+    appendOmittedCount(feeds.size() - maxRows);
   }
 
-  private void backends(int most) {
+  private void appendBackendTable(int maxRows) {
     List<BackendCount> backends = top.backends();
     if (backends.isEmpty()) {
       return;
     }
-    Grid grid =
-        Grid.of(
-            Grid.left("FARM OR MAP", 23),
-            Grid.left("PORT", 5),
-            Grid.left("SERVICE", 16),
-            Grid.left(targetHeading(backends), 24),
-            Grid.right("RECORDS", 8));
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("FARM OR MAP", 23),
+            TextGrid.leftColumn("PORT", 5),
+            TextGrid.leftColumn("SERVICE", 16),
+            TextGrid.leftColumn(targetHeading(backends), 24),
+            TextGrid.rightColumn("RECORDS", 8));
     int rows = 0;
     for (BackendCount backend : backends) {
-      if (rows++ < most) {
-        grid.row(
+      if (rows++ < maxRows) {
+        grid.addRow(
             backend.scope(),
             backend.hasPort() ? Long.toString(backend.port()) : "-",
             !backend.hasService()
                 ? ""
-                : PlaceText.isHere(backend) ? PlaceText.service(backend) : "not on this host",
-            PlaceText.backend(backend),
+                : SessionLocationText.hasLocalService(backend)
+                    ? SessionLocationText.serviceLabel(backend)
+                    : "not on this host",
+            SessionLocationText.backendLabel(backend),
             backend.sessions());
       }
     }
     out.append(grid);
-    more(rows - most + top.moreBackends());
+    appendOmittedCount(rows - maxRows + top.moreBackends());
   }
 
-  private void more(long count) {
+  private void appendOmittedCount(long count) {
     if (count > 0) {
       out.append("and ").append(count).append(" more\n");
     }
   }
 
-  private String failovers() {
+  private String formatLeaderChanges() {
     StringBuilder text = new StringBuilder();
     int rows = 0;
     for (LeaderChange change : top.failovers()) {
       if (rows++ < MAX_FAILOVERS) {
         text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
-        text.append(Columns.fit(failover(change), Columns.WIDTH)).append('\n');
+        text.append(ColumnText.abbreviate(formatLeaderChange(change), ColumnText.MAX_LINE_WIDTH))
+            .append('\n');
       }
     }
     return text.toString();
   }
 
-  private static String failover(LeaderChange change) {
+  private static String formatLeaderChange(LeaderChange change) {
     String from = change.hasFrom() ? change.from() + " -> " : "";
-    return Ages.second(change.at())
+    return TimeText.formatTimestamp(change.at())
         + "  "
-        + Columns.fit(from + change.to(), 24)
+        + ColumnText.abbreviate(from + change.to(), 24)
         + (change.leaderlessMs() > 0 ? ", no leader for " + change.leaderlessMs() + " ms" : "")
         + (change.hasIngestingMs() ? ", ready after " + change.ingestingMs() + " ms" : "");
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -35,13 +35,16 @@ final class WarningsText {
       advice.putIfAbsent(warning, each.adviceOr(WarningCatalogue.adviceFor(warning)));
     }
     StringBuilder out = new StringBuilder("\n");
-    for (List<Warning> group : WarningGroups.of(warnings)) {
+    for (List<Warning> group : WarningGroups.groupByCause(warnings)) {
       Warning cause = group.get(0);
-      out.append(Prose.of("! " + Foreign.shown(cause.code()) + ": ", "  ", cause.text()));
+      out.append(
+          WordWrapper.wrap("! " + TerminalEscaper.escape(cause.code()) + ": ", "  ", cause.text()));
       for (Warning other : group.subList(1, group.size())) {
-        out.append(Prose.of("  + " + Foreign.shown(other.code()) + ": ", "    ", other.text()));
+        out.append(
+            WordWrapper.wrap(
+                "  + " + TerminalEscaper.escape(other.code()) + ": ", "    ", other.text()));
       }
-      out.append(Prose.of("  -> ", "     ", advice.getOrDefault(cause, "")));
+      out.append(WordWrapper.wrap("  -> ", "     ", advice.getOrDefault(cause, "")));
     }
     return out.toString();
   }

@@ -2,8 +2,8 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Foreign;
-import io.ssyncd.cli.response.RecordChange;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.RecordChangeView;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -31,21 +31,21 @@ import picocli.CommandLine.Parameters;
     })
 final class WatchCommand extends BaseCommand {
   /** The types of change that {@code --op} can select. */
-  enum Op {
+  enum ChangeType {
     PUT,
     DELETE,
     CLEAR,
     RESTORED
   }
 
-  @Mixin private Who where = new Who();
+  @Mixin private RecordFilterOptions recordFilter = new RecordFilterOptions();
 
   @Parameters(
       index = "0",
       arity = "0..1",
       paramLabel = "KEY|ADDRESS",
       description = "Show only changes to this session key or client address.")
-  private @Nullable String who;
+  private @Nullable String keyOrAddress;
 
   @Option(
       names = "--op",
@@ -53,16 +53,16 @@ final class WatchCommand extends BaseCommand {
       description =
           "Show only this type of change: put, delete, clear or restored (by ssyncdctl snapshot"
               + " restore). You can repeat the option.")
-  private List<Op> operations = List.of();
+  private List<ChangeType> operations = List.of();
 
   @Option(names = "--count", paramLabel = "N", description = "Exit after N changes.")
   private long count;
 
   /** Thrown from the item callback to leave the response stream after {@code --count} changes. */
-  private static final class Enough extends RuntimeException {
+  private static final class CountReachedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    Enough() {
+    CountReachedException() {
       super(null, null, /* enableSuppression= */ false, /* writableStackTrace= */ false);
     }
   }
@@ -70,28 +70,28 @@ final class WatchCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("watch");
-    where.into(request);
-    if (who != null) {
-      request.put("who", who);
+    recordFilter.addToRequest(request);
+    if (keyOrAddress != null) {
+      request.put("who", keyOrAddress);
     }
     ArrayNode ops = request.putArray("ops");
     operations.forEach(op -> ops.add(op.name().toLowerCase(Locale.ROOT)));
     long[] seen = new long[1];
     try {
       return context
-          .send(
+          .sendRequestWithFile(
               request,
               item -> {
                 context.warnIfSecretsSkipped(item);
-                if (new RecordChange(item).hasOp()) {
+                if (new RecordChangeView(item).hasOp()) {
                   print(context, item);
                   if (++seen[0] == count) {
-                    throw new Enough();
+                    throw new CountReachedException();
                   }
                 }
               })
-          .exit();
-    } catch (Enough done) {
+          .exitCode();
+    } catch (CountReachedException done) {
       return 0;
     }
   }
@@ -100,20 +100,24 @@ final class WatchCommand extends BaseCommand {
     if (context.isJson()) {
       context.printVersionedJson(item);
     } else {
-      context.printUtf8(line(new RecordChange(item)) + "\n");
+      context.printUtf8(formatChange(new RecordChangeView(item)) + "\n");
     }
     context.flush();
   }
 
-  static String line(RecordChange item) {
+  static String formatChange(RecordChangeView item) {
     String op = item.op();
     String place =
         switch (op) {
           case "restored" -> "all records";
-          case "clear" -> item.hasScope() ? Rates.name(item) : "all " + item.kind() + " records";
-          default -> RecordText.place(item);
+          case "clear" ->
+              item.hasScope()
+                  ? ReplicationRates.kindAndScopeLabel(item)
+                  : "all " + item.kind() + " records";
+          default -> RecordText.describeLocationAndKey(item);
         };
-    String value = op.equals("put") ? ": " + RecordText.value(item) : "";
-    return Foreign.shown(item.index() + " " + Columns.left(op, 8) + " " + place + value);
+    String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";
+    return TerminalEscaper.escape(
+        item.index() + " " + ColumnText.alignLeft(op, 8) + " " + place + value);
   }
 }

@@ -37,12 +37,12 @@ final class WriteCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|all",
-      converter = KindWord.OrAll.class,
-      completionCandidates = KindWord.OrAll.class,
+      converter = RecordKindArgument.OrAll.class,
+      completionCandidates = RecordKindArgument.OrAll.class,
       description =
           "What to restore on this host: Pound sessions (http), xt_recent entries (recent),"
               + " nftables map elements (nft), or all of them.")
-  private String what = KindWord.OrAll.ALL;
+  private String kindOrAll = RecordKindArgument.OrAll.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -70,21 +70,21 @@ final class WriteCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
-    if (what.equals(KindWord.OrAll.ALL)) {
+    if (kindOrAll.equals(RecordKindArgument.OrAll.ALL)) {
       // Daemons of every release support these two kinds. The "all" flag makes newer daemons
       // include their other kinds.
-      kinds.add(KindWord.HTTP).add(KindWord.RECENT);
+      kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);
     } else {
-      kinds.add(what);
+      kinds.add(kindOrAll);
     }
-    ScopeArgument.of(scope, what).ifPresent(name -> request.put("scope", name));
+    ScopeArgument.parse(scope, kindOrAll).ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
-    Answer answer = context.sendLongRunning(request, "writing");
+    DaemonResponse answer = context.sendLongRunning(request, "writing");
     if (context.isJson()) {
       context.printJson(answer.result());
     } else {
-      WriteText.print(answer, kinds, context);
+      WriteReportPrinter.print(answer, kinds, context);
     }
     if (new WriteResponse(answer.result()).lastKnown() && !lastKnown) {
       context
@@ -94,6 +94,6 @@ final class WriteCommand extends BaseCommand {
                   + " replica. To continue without the other member of the pair, restart this"
                   + " daemon with ssyncd -M.");
     }
-    return answer.exit();
+    return answer.exitCode();
   }
 }

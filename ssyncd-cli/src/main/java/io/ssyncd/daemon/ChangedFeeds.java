@@ -17,7 +17,7 @@ record ChangedFeeds(Collection<String> keys) implements Predicate<Feed> {
    * Matches the {@code enabled} and standby sync settings, which the member applies without
    * reopening connections.
    */
-  private static final String OF_THE_NODE = ".*\\.(materialise(-interval)?|enabled)";
+  private static final String KEYS_WITHOUT_REOPEN = ".*\\.(materialise(-interval)?|enabled)";
 
   @Override
   public boolean test(Feed feed) {
@@ -25,7 +25,7 @@ record ChangedFeeds(Collection<String> keys) implements Predicate<Feed> {
     String farms = kind + "farms.";
     String own = ConfigUtil.joinPath(feed.kind().word(), "farms", feed.name());
     return keys.stream()
-        .filter(key -> key.startsWith(kind) && !key.matches(OF_THE_NODE))
+        .filter(key -> key.startsWith(kind) && !key.matches(KEYS_WITHOUT_REOPEN))
         .anyMatch(key -> !key.startsWith(farms) || key.equals(own) || key.startsWith(own + "."));
   }
 }

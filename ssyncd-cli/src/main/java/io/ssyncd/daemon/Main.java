@@ -1,14 +1,14 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.cli.Complaint;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.UsageErrorHandler;
 import io.ssyncd.daemon.check.SetupCheck;
-import io.ssyncd.daemon.control.Exit;
-import io.ssyncd.daemon.data.OpenData;
-import io.ssyncd.daemon.pair.Background;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.data.DatasetServiceFactory;
+import io.ssyncd.daemon.pair.BackgroundLauncher;
 import io.ssyncd.daemon.pair.PairOptions;
-import io.ssyncd.daemon.pair.PairStart;
-import io.ssyncd.daemon.pair.StartRefused;
+import io.ssyncd.daemon.pair.PairStartup;
+import io.ssyncd.daemon.pair.PairStartupException;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -80,12 +80,12 @@ import picocli.CommandLine.Spec;
       "the control socket."
     })
 public final class Main implements Callable<Integer> {
-  private static final String USUAL_CONFIG = "/etc/ssyncd/ssyncd.conf";
+  private static final String DEFAULT_CONFIG = "/etc/ssyncd/ssyncd.conf";
 
   @Option(
       names = {"-c", "--config"},
       paramLabel = "FILE",
-      description = "Read the configuration from FILE (default: " + USUAL_CONFIG + ").")
+      description = "Read the configuration from FILE (default: " + DEFAULT_CONFIG + ").")
   private @Nullable Path config;
 
   @Option(
@@ -124,7 +124,7 @@ public final class Main implements Callable<Integer> {
     line.setExecutionExceptionHandler(
         (e, commandLine, result) -> {
           log().error("The daemon is exiting because of an internal error.", e);
-          return Exit.INTERNAL;
+          return ExitCode.INTERNAL;
         });
     System.exit(line.execute(args));
   }
@@ -139,10 +139,10 @@ public final class Main implements Callable<Integer> {
     line.addSubcommand(new TlsCommand());
     line.setExpandAtFiles(
         false); // Expanding @FILE arguments could expose a file's content in error messages.
-    line.setParameterExceptionHandler(new Complaint());
-    usage(line);
+    line.setParameterExceptionHandler(new UsageErrorHandler());
+    configureUsageExitCode(line);
     line.getHelpSectionMap()
-        .put(CommandLine.Model.UsageMessageSpec.SECTION_KEY_OPTION_LIST, Main::optionList);
+        .put(CommandLine.Model.UsageMessageSpec.SECTION_KEY_OPTION_LIST, Main::renderOptionList);
     return line;
   }
 
@@ -162,63 +162,69 @@ public final class Main implements Callable<Integer> {
     return daemon.options().stream().filter(option -> !pair.contains(option)).toList();
   }
 
-  private static String optionList(CommandLine.Help help) {
+  private static String renderOptionList(CommandLine.Help help) {
     return help.optionListExcludingGroups(generalOptions(help.commandSpec()))
         + help.createHeading(
             "%nPair mode (two members, no configuration file, flags of the C++ ssyncd):%n")
         + help.optionListExcludingGroups(pairOptions(help.commandSpec()));
   }
 
-  private static void usage(CommandLine line) {
-    line.getCommandSpec().exitCodeOnInvalidInput(Exit.USAGE);
-    line.getSubcommands().values().forEach(Main::usage);
+  private static void configureUsageExitCode(CommandLine line) {
+    line.getCommandSpec().exitCodeOnInvalidInput(ExitCode.USAGE);
+    line.getSubcommands().values().forEach(Main::configureUsageExitCode);
   }
 
   @Override
   public Integer call() throws InterruptedException {
-    boolean wanted = pair.wanted();
+    boolean wanted = pair.isPairModeRequested();
     if (wanted && (config != null || check)) {
-      throw pair.wrong(
+      throw pair.usageError(
           "-M and -B select pair mode, which has no configuration file, so they cannot be combined"
               + " with --config or --check");
     }
     if (background && check) {
-      throw pair.wrong("-d cannot be combined with --check");
+      throw pair.usageError("-d cannot be combined with --check");
     }
-    return wanted ? pair() : file(config == null ? Path.of(USUAL_CONFIG) : config);
+    return wanted
+        ? runInPairMode()
+        : runWithConfigFile(config == null ? Path.of(DEFAULT_CONFIG) : config);
   }
 
-  private int pair() throws InterruptedException {
-    if (background && !Background.isDaemon()) {
-      return background(pair.socket(), pair.isMaster());
+  private int runInPairMode() throws InterruptedException {
+    if (background && !BackgroundLauncher.isDaemon()) {
+      return startInBackground(pair.socket(), pair.isMaster());
     }
     try {
-      Optional<Settings> settings = PairStart.settings(pair, () -> ProcessName.set("ssyncd"));
-      return settings.isPresent() ? run(settings.get(), null) : Exit.OK;
-    } catch (StartRefused e) {
-      return refused(e.exit(), String.valueOf(e.getMessage()));
+      Optional<Settings> settings =
+          PairStartup.resolveSettings(pair, () -> ProcessName.set("ssyncd"));
+      return settings.isPresent() ? run(settings.get(), null) : ExitCode.OK;
+    } catch (PairStartupException e) {
+      return reportStartFailure(e.exitCode(), String.valueOf(e.getMessage()));
     }
   }
 
-  private int file(Path file) throws InterruptedException {
+  private int runWithConfigFile(Path file) throws InterruptedException {
     Settings settings;
     try {
       settings = SettingsFile.read(file);
     } catch (SettingsException e) {
-      e.problems().forEach(Main::say);
-      return DiskErrors.isCauseOf(e) ? Exit.TRY_AGAIN : Exit.CONFIGURATION;
+      e.problems().forEach(Main::printError);
+      return DiskErrors.isCauseOf(e) ? ExitCode.TRY_AGAIN : ExitCode.CONFIGURATION;
     }
     if (check) {
-      List<String> unfit = settings.data().isPresent() ? OpenData.objections(settings) : List.of();
+      List<String> unfit =
+          settings.data().isPresent()
+              ? DatasetServiceFactory.findHostProblems(settings)
+              : List.of();
       if (!unfit.isEmpty()) {
-        unfit.forEach(why -> say(file + ": " + why));
-        return Exit.CONFIGURATION;
+        unfit.forEach(why -> printError(file + ": " + why));
+        return ExitCode.CONFIGURATION;
       }
-      report(settings, file);
-      return Exit.OK;
+      printCheckResult(settings, file);
+      return ExitCode.OK;
     }
-    return background && !Background.isDaemon()
-        ? background(settings.control().socket(), /* awaitLeadership= */ false)
+    return background && !BackgroundLauncher.isDaemon()
+        ? startInBackground(settings.control().socket(), /* awaitLeadership= */ false)
         : run(settings, file);
   }
 
@@ -226,56 +232,57 @@ public final class Main implements Callable<Integer> {
    * Prints the result of {@code --check} for a valid configuration file. A host check that could
    * not run does not change the result line, because scripts may match that line.
    */
-  private static void report(Settings settings, Path file) {
+  private static void printCheckResult(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);
     boolean fine = true;
     for (Warning each :
-        warnings(settings, TrustedFiles.forConfigCheck(settings, file), setup.warnings())) {
+        warnings(
+            settings, FilePermissionMonitor.forConfigCheck(settings, file), setup.warnings())) {
       boolean note = WarningCatalogue.NOT_CHECKED.matches(each);
-      say((note ? "note: " : "warning: ") + each.text());
+      printError((note ? "note: " : "warning: ") + each.text());
       fine &= note;
     }
     String verdict = fine ? " is fine" : " can start, but has warnings";
     System.out.println(file + ": " + settings.node().name() + verdict);
-    System.out.println(Foreign.shown(setup.summary()));
+    System.out.println(TerminalEscaper.escape(setup.summary()));
   }
 
-  private int background(Path socket, boolean awaitLeadership) throws InterruptedException {
+  private int startInBackground(Path socket, boolean awaitLeadership) throws InterruptedException {
     String[] args = spec.commandLine().getParseResult().originalArgs().toArray(String[]::new);
-    return new Background(socket, logFile, awaitLeadership, System.err).start(args);
+    return new BackgroundLauncher(socket, logFile, awaitLeadership, System.err).start(args);
   }
 
   private static List<Warning> warnings(
-      Settings settings, TrustedFiles files, List<Warning> setup) {
+      Settings settings, FilePermissionMonitor files, List<Warning> setup) {
     return Stream.of(settings.warnings(), files.warnings(), setup).flatMap(List::stream).toList();
   }
 
   private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
-    TrustedFiles files = TrustedFiles.forDaemon(settings, file);
+    FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, file);
     // Pair mode has no configuration file and takes its addresses from the host's interfaces, so
     // the setup check is skipped.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : warnings(settings, files, setup)) {
       log().warn("{}: {}", warning.code(), warning.text());
-      if (Background.isDaemon()) {
-        say("ssyncd: warning: " + warning.text());
+      if (BackgroundLauncher.isDaemon()) {
+        printError("ssyncd: warning: " + warning.text());
       }
     }
     try {
-      return Daemon.create(settings, files).run();
+      return DaemonRunner.create(settings, files).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {
-      return refused(
-          mayPass(e) || mayPass(e.getCause()) || DiskErrors.isCauseOf(e)
-              ? Exit.TRY_AGAIN
-              : Exit.CONFIGURATION,
+      return reportStartFailure(
+          isTransientFailure(e) || isTransientFailure(e.getCause()) || DiskErrors.isCauseOf(e)
+              ? ExitCode.TRY_AGAIN
+              : ExitCode.CONFIGURATION,
           "Member " + settings.node().name() + " cannot start: " + ErrorText.of(e));
     }
   }
 
-  private static int refused(int exit, String why) {
+  private static int reportStartFailure(int exit, String why) {
     log().error("{}", why);
-    if (Background.isDaemon()) {
-      say(
+    if (BackgroundLauncher.isDaemon()) {
+      printError(
           "ssyncd: "
               + why); // The parent process of "ssyncd -d" shows this message to the operator.
     }
@@ -283,8 +290,8 @@ public final class Main implements Callable<Integer> {
   }
 
   /** Prints one line to standard error, escaping any control characters. */
-  private static void say(String text) {
-    System.err.println(Foreign.shown(text));
+  private static void printError(String text) {
+    System.err.println(TerminalEscaper.escape(text));
   }
 
   /**
@@ -293,7 +300,7 @@ public final class Main implements Callable<Integer> {
    * socket. File system errors such as a full or read-only disk count as temporary; a missing file
    * or denied access does not.
    */
-  private static boolean mayPass(@Nullable Throwable cause) {
+  private static boolean isTransientFailure(@Nullable Throwable cause) {
     return cause instanceof BindException
         || cause instanceof UnknownHostException
         || (cause != null && cause.getClass() == FileSystemException.class);

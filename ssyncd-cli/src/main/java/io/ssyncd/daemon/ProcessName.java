@@ -54,15 +54,15 @@ public final class ProcessName {
    * detects the daemon on Linux before 5.15. Those kernels report program starts, but not renames
    * through {@code /proc}. The child exits whenever this process exits.
    *
-   * @param kernel the kernel release, such as 5.10.0-28-amd64
+   * @param kernelRelease the kernel release, such as 5.10.0-28-amd64
    * @param link the symbolic link to re-create and execute, whose file name becomes the process
    *     name
    * @return the child, which exits if the caller drops the reference; null if no child is needed or
    *     the start failed, which is logged
    */
-  static @Nullable Process beside(String kernel, Path link) {
-    Matcher release = RELEASE.matcher(kernel);
-    if (!release.lookingAt() || tellsOfNames(release.group(1), release.group(2))) {
+  static @Nullable Process startMarkerProcessIfNeeded(String kernelRelease, Path link) {
+    Matcher release = RELEASE.matcher(kernelRelease);
+    if (!release.lookingAt() || kernelReportsRenames(release.group(1), release.group(2))) {
       return null;
     }
     try {
@@ -82,13 +82,13 @@ public final class ProcessName {
           "If keepalived uses vrrp_track_process, reload keepalived, or it may not notice that"
               + " ssyncd has started. Linux {} does not notify keepalived when ssyncd sets its"
               + " process name, and ssyncd's helper process for such kernels failed to start.",
-          kernel,
+          kernelRelease,
           e);
       return null;
     }
   }
 
-  private static boolean tellsOfNames(String major, String minor) {
+  private static boolean kernelReportsRenames(String major, String minor) {
     int version = Integer.parseInt(major);
     return version > 5 || version == 5 && Integer.parseInt(minor) >= 15;
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.daemon.files.OpenSets;
+import io.ssyncd.daemon.files.FileSetServiceFactory;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.node.ClusterService;
 import java.util.List;
@@ -15,7 +15,9 @@ import java.util.function.Function;
 public final class Services {
   private static final List<Function<Settings, Optional<ClusterService>>> ALL =
       new CopyOnWriteArrayList<>(
-          List.of(settings -> settings.files().map(sets -> OpenSets.of(settings, sets))));
+          List.of(
+              settings ->
+                  settings.files().map(sets -> FileSetServiceFactory.create(settings, sets))));
 
   private Services() {}
 

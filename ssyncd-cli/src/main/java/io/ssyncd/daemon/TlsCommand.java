@@ -1,6 +1,6 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.tls.Authority;
 import java.io.IOException;
@@ -44,8 +44,8 @@ import picocli.CommandLine.Spec;
       "the usage must include clientAuth and serverAuth."
     })
 final class TlsCommand implements Callable<Integer> {
-  private static final String HERE = "ssyncd-tls";
-  private static final String DAYS = "825";
+  private static final String DEFAULT_DIRECTORY = "ssyncd-tls";
+  private static final String DEFAULT_VALIDITY_DAYS = "825";
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -80,14 +80,14 @@ final class TlsCommand implements Callable<Integer> {
 
     @Option(
         names = "--dir",
-        defaultValue = HERE,
+        defaultValue = DEFAULT_DIRECTORY,
         paramLabel = "DIR",
         description = "The output directory, created if missing (default: ${DEFAULT-VALUE}).")
-    private Path dir = Path.of(HERE);
+    private Path dir = Path.of(DEFAULT_DIRECTORY);
 
     @Option(
         names = "--days",
-        defaultValue = DAYS,
+        defaultValue = DEFAULT_VALIDITY_DAYS,
         paramLabel = "N",
         description =
             "Days for which the members' certificates are valid (default: ${DEFAULT-VALUE}).")
@@ -98,14 +98,14 @@ final class TlsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
       CommandLine line = Objects.requireNonNull(spec).commandLine();
-      Set<String> names = names(line, members);
-      names(line, List.of(cluster));
-      return issued(
+      Set<String> names = validateNames(line, members);
+      validateNames(line, List.of(cluster));
+      return runAndGetExitCode(
           line,
           () -> {
-            progress(line, "Creating the CA of cluster " + cluster + ".");
-            issue(line, Authority.create(dir, cluster), names, days, dir);
-            toldOfInit(line.getOut(), dir, names);
+            printProgress(line, "Creating the CA of cluster " + cluster + ".");
+            issueCertificates(line, Authority.create(dir, cluster), names, days, dir);
+            printSetupInstructions(line.getOut(), dir, names);
           });
     }
   }
@@ -128,11 +128,11 @@ final class TlsCommand implements Callable<Integer> {
 
     @Option(
         names = "--dir",
-        defaultValue = HERE,
+        defaultValue = DEFAULT_DIRECTORY,
         paramLabel = "DIR",
         description =
             "The directory in which ssyncd tls init created the CA (default: ${DEFAULT-VALUE}).")
-    private Path dir = Path.of(HERE);
+    private Path dir = Path.of(DEFAULT_DIRECTORY);
 
     @Option(
         names = "--out",
@@ -142,7 +142,7 @@ final class TlsCommand implements Callable<Integer> {
 
     @Option(
         names = "--days",
-        defaultValue = DAYS,
+        defaultValue = DEFAULT_VALIDITY_DAYS,
         paramLabel = "N",
         description = "Days for which the certificate is valid (default: ${DEFAULT-VALUE}).")
     private int days;
@@ -153,26 +153,26 @@ final class TlsCommand implements Callable<Integer> {
     public Integer call() {
       CommandLine line = Objects.requireNonNull(spec).commandLine();
       Path to = out == null ? dir : out;
-      Set<String> names = names(line, members);
-      return issued(
+      Set<String> names = validateNames(line, members);
+      return runAndGetExitCode(
           line,
           () -> {
-            issue(line, Authority.open(dir), names, days, to);
+            issueCertificates(line, Authority.open(dir), names, days, to);
             line.getOut().println("Created in " + to.toAbsolutePath() + ":");
-            toldOfMembers(line.getOut(), names);
+            printMemberFiles(line.getOut(), names);
             line.getOut()
                 .println("A running daemon loads replaced certificate files automatically.");
           });
     }
   }
 
-  private static void issue(
+  private static void issueCertificates(
       CommandLine line, Authority authority, Set<String> members, int days, Path directory)
       throws IOException {
     int number = 0;
     for (String member : members) {
       number++;
-      progress(
+      printProgress(
           line,
           "Creating the key and certificate of "
               + member
@@ -186,28 +186,28 @@ final class TlsCommand implements Callable<Integer> {
   }
 
   /** Prints a progress line and flushes it, because the following key generation takes seconds. */
-  private static void progress(CommandLine line, String step) {
+  private static void printProgress(CommandLine line, String step) {
     line.getErr().println(step);
     line.getErr().flush();
   }
 
-  private interface Work {
+  private interface IoAction {
     void run() throws IOException;
   }
 
-  private static int issued(CommandLine line, Work work) {
+  private static int runAndGetExitCode(CommandLine line, IoAction work) {
     try {
       work.run();
-      return Exit.OK;
+      return ExitCode.OK;
     } catch (IOException e) {
       line.getErr().println(e.getMessage());
-      return Exit.REFUSED;
+      return ExitCode.REFUSED;
     }
   }
 
-  private static Set<String> names(CommandLine line, List<String> names) {
+  private static Set<String> validateNames(CommandLine line, List<String> names) {
     for (String each : names) {
-      if (!SettingsFile.isName(each)) {
+      if (!SettingsFile.isValidName(each)) {
         throw new CommandLine.ParameterException(
             line,
             "\""
@@ -218,14 +218,14 @@ final class TlsCommand implements Callable<Integer> {
     return new LinkedHashSet<>(names);
   }
 
-  private static void toldOfInit(PrintWriter out, Path dir, Set<String> names) {
+  private static void printSetupInstructions(PrintWriter out, Path dir, Set<String> names) {
     out.println("Created in " + dir.toAbsolutePath() + ":");
     out.println("  " + Authority.CERTIFICATE + "   copy to every member");
     out.println(
         "  "
             + Authority.KEY
             + "   do not copy; keep it secret, because it can certify new members");
-    toldOfMembers(out, names);
+    printMemberFiles(out, names);
     out.println();
     out.println("Copy the files to /etc/ssyncd on each member.");
     out.println("Make each key file readable only by the daemon's user.");
@@ -238,7 +238,7 @@ final class TlsCommand implements Callable<Integer> {
     out.println("    }");
   }
 
-  private static void toldOfMembers(PrintWriter out, Set<String> names) {
+  private static void printMemberFiles(PrintWriter out, Set<String> names) {
     names.forEach(
         each -> out.println("  " + each + ".crt, " + each + ".key   copy to " + each + " only"));
   }

@@ -37,10 +37,10 @@ import java.util.stream.Stream;
  */
 public final class Demo {
   private static final String FARM = "shop";
-  private static final int REQUESTS_A_SECOND = 500;
-  private static final Duration TRAFFIC = Duration.ofSeconds(6);
-  private static final Duration PATIENCE = Duration.ofSeconds(8);
-  private static final long LOOK_MS = 20;
+  private static final int REQUESTS_PER_SECOND = 500;
+  private static final Duration TRAFFIC_DURATION = Duration.ofSeconds(6);
+  private static final Duration ELECTION_WAIT = Duration.ofSeconds(8);
+  private static final long POLL_INTERVAL_MS = 20;
 
   private final PrintStream out;
 
@@ -66,7 +66,7 @@ public final class Demo {
       Stream<CompletableFuture<Void>> closing =
           nodes.stream().map(node -> CompletableFuture.runAsync(node::close));
       CompletableFuture.allOf(closing.toArray(CompletableFuture[]::new)).join();
-      delete(directory);
+      deleteRecursively(directory);
     }
   }
 
@@ -79,71 +79,80 @@ public final class Demo {
     // ssyncd does not rely on a pound.cfg that is newer than the Pound process. The simulated
     // Pounds run in this JVM, which started before the file was written, so backdate the file.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
-    SortedMap<String, LogConfig.MemberAddress> members = members();
+    SortedMap<String, LogConfig.MemberAddress> members = allocateMemberAddresses();
     for (String name : members.keySet()) {
       nodes.add(DemoNode.start(name, members, farm, poundCfg, directory.resolve(name)));
     }
-    Optional<DemoNode> first = await(() -> collecting(nodes));
+    Optional<DemoNode> first = await(() -> findIngestingLeader(nodes));
     if (first.isEmpty()) {
       out.println(
           "No leader was elected within "
-              + PATIENCE.toSeconds()
+              + ELECTION_WAIT.toSeconds()
               + " s. This machine may be overloaded; try again.");
       return 1;
     }
-    DemoNode master = first.get();
+    DemoNode leader = first.get();
     out.printf(
         "%s is the leader. Clients are now creating sticky sessions in its Pound.%n%n",
-        master.name());
-    traffic(master, nodes);
-    return killAndCompare(master, nodes);
+        leader.name());
+    generateTraffic(leader, nodes);
+    return killAndCompare(leader, nodes);
   }
 
-  private void traffic(DemoNode master, List<DemoNode> nodes) throws InterruptedException {
-    var traffic = master.pound().rate(REQUESTS_A_SECOND, TRAFFIC, "customer-", 100_000);
+  private void generateTraffic(DemoNode leader, List<DemoNode> nodes) throws InterruptedException {
+    var traffic =
+        leader
+            .pound()
+            .startSteadyTraffic(REQUESTS_PER_SECOND, TRAFFIC_DURATION, "customer-", 100_000);
     long began = System.nanoTime();
     for (long second = 1; !traffic.isDone(); second++) {
       long next = began + TimeUnit.SECONDS.toNanos(second);
       TimeUnit.NANOSECONDS.sleep(Math.max(0, next - System.nanoTime()));
       String held =
           nodes.stream()
-              .map(node -> String.format("%s %,d", node.name(), node.sessions()))
+              .map(node -> String.format("%s %,d", node.name(), node.sessionCount()))
               .collect(Collectors.joining(", "));
       out.printf(
           "%2d s  sessions in the leader's Pound: %,d; replicated: %s%n",
-          second, master.pound().count(), held);
+          second, leader.pound().sessionCount(), held);
     }
   }
 
-  private int killAndCompare(DemoNode master, List<DemoNode> nodes) throws InterruptedException {
-    List<DemoNode> others = nodes.stream().filter(node -> node != master).toList();
+  private int killAndCompare(DemoNode leader, List<DemoNode> nodes) throws InterruptedException {
+    List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
     // Exclude the long-expired canary session, which ssyncd writes to check that Pound sends
     // session events.
     List<Session> atDeath =
-        master.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
+        leader.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();
-    master.die();
-    out.printf("%nKilled the leader %s and its Pound.%n", master.name());
+    leader.crash();
+    out.printf("%nKilled the leader %s and its Pound.%n", leader.name());
 
-    Optional<DemoNode> next = await(() -> collecting(others));
+    Optional<DemoNode> next = await(() -> findIngestingLeader(others));
     if (next.isEmpty()) {
-      out.println("No new leader was elected within " + PATIENCE.toSeconds() + " s.");
+      out.println("No new leader was elected within " + ELECTION_WAIT.toSeconds() + " s.");
       return 1;
     }
     long tookMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killed);
-    DemoNode heir = next.get();
-    Set<String> there =
-        heir.pound().sessions().stream().map(Session::line).collect(Collectors.toSet());
+    DemoNode newLeader = next.get();
+    Set<String> newLeaderSessions =
+        newLeader.pound().sessions().stream().map(Session::toDumpLine).collect(Collectors.toSet());
     long lost = 0;
-    for (SessionRecord acknowledged : heir.node().table().records(Scope.farm(FARM))) {
-      var inPound = heir.node().known().here(acknowledged);
+    for (SessionRecord acknowledged : newLeader.node().table().records(Scope.farm(FARM))) {
+      var inPound = newLeader.node().known().here(acknowledged);
       lost +=
-          inPound.map(its -> line((HttpSession) its)).filter(there::contains).isPresent() ? 0 : 1;
+          inPound
+                  .map(its -> toDumpLine((HttpSession) its))
+                  .filter(newLeaderSessions::contains)
+                  .isPresent()
+              ? 0
+              : 1;
     }
-    long kept = atDeath.stream().map(Session::line).filter(there::contains).count();
+    long kept =
+        atDeath.stream().map(Session::toDumpLine).filter(newLeaderSessions::contains).count();
     out.printf(
         "%s is the new leader. Its Pound has %,d of %,d sessions, %,d ms after the kill.%n",
-        heir.name(), kept, atDeath.size(), tookMs);
+        newLeader.name(), kept, atDeath.size(), tookMs);
     if (kept < atDeath.size()) {
       out.printf(
           "The other %,d sessions were created just before the kill and were not yet committed.%n",
@@ -151,13 +160,13 @@ public final class Demo {
     }
     out.printf("Committed sessions lost: %,d%n", lost);
     if (lost > 0) {
-      heir.node().status().warnings().forEach(warning -> out.println(warning.text()));
+      newLeader.node().status().warnings().forEach(warning -> out.println(warning.text()));
     }
     return lost == 0 ? 0 : 1;
   }
 
-  /** Formats a session in the same way as {@link Session#line}. */
-  private static String line(HttpSession session) {
+  /** Formats a session in the same way as {@link Session#toDumpLine}. */
+  private static String toDumpLine(HttpSession session) {
     return session.key().listener()
         + " "
         + session.key().service()
@@ -171,21 +180,22 @@ public final class Demo {
         + session.lastAccessMs() / 1000;
   }
 
-  private static Optional<DemoNode> collecting(List<DemoNode> nodes) {
-    return nodes.stream().filter(DemoNode::collects).findFirst();
+  private static Optional<DemoNode> findIngestingLeader(List<DemoNode> nodes) {
+    return nodes.stream().filter(DemoNode::isIngesting).findFirst();
   }
 
-  private static <T> Optional<T> await(Supplier<Optional<T>> look) throws InterruptedException {
-    long end = System.nanoTime() + PATIENCE.toNanos();
-    Optional<T> found = look.get();
+  private static <T> Optional<T> await(Supplier<Optional<T>> probe) throws InterruptedException {
+    long end = System.nanoTime() + ELECTION_WAIT.toNanos();
+    Optional<T> found = probe.get();
     while (found.isEmpty() && System.nanoTime() < end) {
-      TimeUnit.MILLISECONDS.sleep(LOOK_MS);
-      found = look.get();
+      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL_MS);
+      found = probe.get();
     }
     return found;
   }
 
-  private static SortedMap<String, LogConfig.MemberAddress> members() throws IOException {
+  private static SortedMap<String, LogConfig.MemberAddress> allocateMemberAddresses()
+      throws IOException {
     SortedMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     List<ServerSocket> taken = new ArrayList<>();
     try {
@@ -202,7 +212,7 @@ public final class Demo {
     return members;
   }
 
-  private static void delete(Path directory) throws IOException {
+  private static void deleteRecursively(Path directory) throws IOException {
     try (Stream<Path> all = Files.walk(directory)) {
       for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);

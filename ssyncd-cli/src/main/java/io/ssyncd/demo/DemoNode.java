@@ -8,7 +8,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.sink.pound.PoundEndpoints;
@@ -25,11 +25,11 @@ import java.util.SortedMap;
 /** One balancer in the demo: a cluster member with its own simulated Pound. */
 final class DemoNode implements AutoCloseable {
   private final String name;
-  private final PoundStandIn pound;
+  private final PoundSimulator pound;
   private final AtomixLog log;
   private final SyncNode node;
 
-  private DemoNode(String name, PoundStandIn pound, AtomixLog log, SyncNode node) {
+  private DemoNode(String name, PoundSimulator pound, AtomixLog log, SyncNode node) {
     this.name = name;
     this.pound = pound;
     this.log = log;
@@ -45,7 +45,7 @@ final class DemoNode implements AutoCloseable {
       Path directory)
       throws IOException, LogRefusedException {
     Path sockets = Files.createDirectories(directory.resolve("pound"));
-    PoundStandIn pound = PoundStandIn.start(farm, sockets, PoundStandIn.Options.DEFAULT);
+    PoundSimulator pound = PoundSimulator.start(farm, sockets, PoundSimulator.Options.DEFAULT);
     LogConfig logConfig =
         new LogConfig(
             name,
@@ -90,7 +90,7 @@ final class DemoNode implements AutoCloseable {
     return name;
   }
 
-  PoundStandIn pound() {
+  PoundSimulator pound() {
     return pound;
   }
 
@@ -98,16 +98,16 @@ final class DemoNode implements AutoCloseable {
     return node;
   }
 
-  boolean collects() {
+  boolean isIngesting() {
     return node.status().state() == NodeState.INGESTING;
   }
 
-  int sessions() {
+  int sessionCount() {
     return node.table().count(Kind.HTTP);
   }
 
   /** Simulates a host crash: stops the Raft log and Pound without notifying the other members. */
-  void die() {
+  void crash() {
     log.abort();
     pound.close();
   }

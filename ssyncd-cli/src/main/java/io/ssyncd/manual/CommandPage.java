@@ -24,9 +24,9 @@ final class CommandPage {
 
   private static final Pattern COMMENTED = Pattern.compile("(.*?\\S) {2,}(\\S.*)");
 
-  private final Troff page;
+  private final TroffWriter page;
 
-  CommandPage(Troff page) {
+  CommandPage(TroffWriter page) {
     this.page = page;
   }
 
@@ -36,7 +36,7 @@ final class CommandPage {
   }
 
   CommandPage options(List<OptionSpec> options) {
-    options.forEach(this::option);
+    options.forEach(this::appendOption);
     return this;
   }
 
@@ -44,10 +44,10 @@ final class CommandPage {
    * Appends a command's synopsis, description, options and examples. For a command group, appends
    * each subcommand instead.
    */
-  CommandPage verb(CommandLine line) {
+  CommandPage appendCommand(CommandLine line) {
     CommandSpec command = line.getCommandSpec();
     if (!line.getSubcommands().isEmpty()) {
-      line.getSubcommands().values().forEach(this::verb);
+      line.getSubcommands().values().forEach(this::appendCommand);
       return this;
     }
     page.term(synopsis(command));
@@ -56,22 +56,22 @@ final class CommandPage {
       if (i == 0) {
         page.text(description[i]);
       } else {
-        page.continued(description[i]);
+        page.indentedParagraph(description[i]);
       }
     }
-    own(command).forEach(this::indented);
-    footer(command);
+    visibleOwnArguments(command).forEach(this::appendArgument);
+    appendFooter(command);
     return this;
   }
 
   /** Appends the footer of a command's help, which contains the examples. */
-  CommandPage footer(CommandSpec command) {
+  CommandPage appendFooter(CommandSpec command) {
     List<String> verbatim = new ArrayList<>();
     StringBuilder text = new StringBuilder();
     for (String line : command.usageMessage().footer()) {
       if (line.startsWith(EXAMPLE_INDENT)) {
         flush(text);
-        verbatim.addAll(example(line.substring(EXAMPLE_INDENT.length())));
+        verbatim.addAll(wrapExample(line.substring(EXAMPLE_INDENT.length())));
       } else {
         if (!verbatim.isEmpty()) {
           page.verbatim(verbatim);
@@ -92,7 +92,7 @@ final class CommandPage {
   }
 
   /** Moves an example's trailing explanation to a comment line above it if the line is too wide. */
-  private static List<String> example(String line) {
+  private static List<String> wrapExample(String line) {
     Matcher both = COMMENTED.matcher(line);
     return line.length() > EXAMPLE_WIDTH && both.matches()
         ? List.of("# " + both.group(2), both.group(1))
@@ -100,20 +100,20 @@ final class CommandPage {
   }
 
   private void flush(StringBuilder text) {
-    page.continued(text.toString());
+    page.indentedParagraph(text.toString());
     text.setLength(0);
   }
 
-  private void option(OptionSpec option) {
+  private void appendOption(OptionSpec option) {
     page.term(names(option)).text(description(option));
   }
 
-  private void indented(ArgSpec argument) {
+  private void appendArgument(ArgSpec argument) {
     String name = argument instanceof OptionSpec option ? names(option) : argument.paramLabel();
-    page.continued(name + ": " + description(argument));
+    page.indentedParagraph(name + ": " + description(argument));
   }
 
-  private static List<ArgSpec> own(CommandSpec command) {
+  private static List<ArgSpec> visibleOwnArguments(CommandSpec command) {
     List<ArgSpec> own = new ArrayList<>();
     command.positionalParameters().stream().filter(p -> !p.hidden()).forEach(own::add);
     command.options().stream().filter(o -> !o.inherited() && !o.hidden()).forEach(own::add);
@@ -123,9 +123,10 @@ final class CommandPage {
   /** Returns a command's usage line, without the global options. */
   static String synopsis(CommandSpec command) {
     StringBuilder out = new StringBuilder(command.qualifiedName());
-    for (ArgSpec argument : own(command)) {
+    for (ArgSpec argument : visibleOwnArguments(command)) {
       if (argument instanceof OptionSpec option) {
-        String text = longest(option) + (option.arity().max() > 0 ? " " + option.paramLabel() : "");
+        String text =
+            longestName(option) + (option.arity().max() > 0 ? " " + option.paramLabel() : "");
         out.append(option.required() ? " " + text : " [" + text + "]");
       }
     }
@@ -138,7 +139,7 @@ final class CommandPage {
     return out.toString();
   }
 
-  private static String longest(OptionSpec option) {
+  private static String longestName(OptionSpec option) {
     return option.longestName();
   }
 
@@ -150,19 +151,20 @@ final class CommandPage {
   private static String description(ArgSpec argument) {
     String text = String.join(" ", argument.description()).replace("%%", "%");
     String fallback = argument.defaultValue();
-    return text.replace("${DEFAULT-VALUE}", fallback == null ? "" : usual(fallback));
+    return text.replace(
+        "${DEFAULT-VALUE}", fallback == null ? "" : stripEnvironmentLookup(fallback));
   }
 
   /**
    * Reduces {@code ${env:NAME:-value}} to {@code value}, so that the page does not depend on the
    * build environment.
    */
-  private static String usual(String fallback) {
+  private static String stripEnvironmentLookup(String fallback) {
     return fallback.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
   }
 
   /** Returns the subcommands indexed by name, for callers that list them in a different order. */
-  static Map<String, CommandLine> byName(CommandLine line) {
+  static Map<String, CommandLine> subcommandsByName(CommandLine line) {
     return line.getSubcommands().entrySet().stream()
         .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
   }

@@ -60,12 +60,12 @@ public final class ConfigurationPage {
     if (args.length != 1) {
       throw new IllegalArgumentException("Usage: " + COMMAND);
     }
-    Files.writeString(Path.of(args[0]), text());
+    Files.writeString(Path.of(args[0]), renderMarkdown());
   }
 
-  static String text() {
+  static String renderMarkdown() {
     StringBuilder page = new StringBuilder();
-    page.append("<!-- Generated from SettingTexts.java and ssyncd/KIND.conf. Do not edit.")
+    page.append("<!-- Generated from SettingDescriptions.java and ssyncd/KIND.conf. Do not edit.")
         .append(" To regenerate, run:\n")
         .append(COMMAND)
         .append("\n-->\n# Configuration\n\n");
@@ -86,22 +86,22 @@ public final class ConfigurationPage {
               " | ",
               "`" + setting.path() + "`",
               setting.type(),
-              escaped(fallback(setting)),
-              setting.reloadable() ? "reload" : "restart",
-              escaped(setting.meaning()));
+              escapeMarkdown(describeDefault(setting)),
+              setting.isReloadable() ? "reload" : "restart",
+              escapeMarkdown(setting.meaning()));
       page.append("| ").append(row).append(" |\n");
     }
     return page.toString();
   }
 
-  private static String fallback(Setting setting) {
+  private static String describeDefault(Setting setting) {
     if (setting.required()) {
       return "required";
     }
     return setting.fallback().isEmpty() ? "not set" : setting.fallback();
   }
 
-  private static String escaped(String text) {
+  private static String escapeMarkdown(String text) {
     return text.replaceAll("[*_|<]", "\\\\$0");
   }
 }

@@ -22,24 +22,26 @@ final class ZshCompletion {
     ZshCompletion made = new ZshCompletion();
     String name = line.getCommandName();
     made.out.append("#compdef ").append(name).append("\n# Made by the build of ssyncd.\n\n");
-    made.function(line, "_" + name);
+    made.appendFunction(line, "_" + name);
     return made.out.append("_").append(name).append(" \"$@\"\n").toString();
   }
 
-  private void function(CommandLine line, String function) {
+  private void appendFunction(CommandLine line, String function) {
     List<String> functions = new ArrayList<>();
     line.getSubcommands()
         .forEach(
             (name, sub) -> {
-              function(sub, function + "_" + name);
+              appendFunction(sub, function + "_" + name);
               functions.add(name);
             });
     CommandSpec command = line.getCommandSpec();
     out.append(function).append("() {\n  local state line curcontext=$curcontext\n");
     out.append("  _arguments -C");
-    command.options().stream().filter(o -> !o.hidden()).forEach(this::option);
+    command.options().stream().filter(o -> !o.hidden()).forEach(this::appendOption);
     if (functions.isEmpty()) {
-      command.positionalParameters().stream().filter(p -> !p.hidden()).forEach(this::parameter);
+      command.positionalParameters().stream()
+          .filter(p -> !p.hidden())
+          .forEach(this::appendParameter);
       out.append("\n}\n\n");
       return;
     }
@@ -49,7 +51,7 @@ final class ZshCompletion {
         .forEach(
             (name, sub) ->
                 out.append("        ")
-                    .append(quoted(name + ":" + first(sub.getCommandSpec())))
+                    .append(shellQuote(name + ":" + shortDescription(sub.getCommandSpec())))
                     .append('\n'));
     out.append("      )\n      _describe verb verbs ;;\n    words)\n      case $words[1] in\n");
     for (String name : functions) {
@@ -59,44 +61,45 @@ final class ZshCompletion {
     out.append("      esac ;;\n  esac\n}\n\n");
   }
 
-  private void option(OptionSpec option) {
+  private void appendOption(OptionSpec option) {
     for (String name : option.names()) {
       List<String> others = new ArrayList<>();
       Collections.addAll(others, option.names());
-      String argument = option.arity().max() > 0 ? ":" + label(option) + ":" + action(option) : "";
+      String argument =
+          option.arity().max() > 0 ? ":" + label(option) + ":" + completionAction(option) : "";
       out.append(" \\\n    ")
           .append(
-              quoted(
+              shellQuote(
                   "("
                       + String.join(" ", others)
                       + ")"
                       + name
                       + "["
-                      + bracketed(first(option))
+                      + escapeDescription(shortDescription(option))
                       + "]"
                       + argument));
     }
   }
 
-  private void parameter(PositionalParamSpec parameter) {
+  private void appendParameter(PositionalParamSpec parameter) {
     String where = parameter.arity().max() > 1 ? "*" : parameter.required() ? "" : ":";
     String spec =
         where.equals("*")
-            ? "*:" + label(parameter) + ":" + action(parameter)
+            ? "*:" + label(parameter) + ":" + completionAction(parameter)
             : (parameter.index().min() + 1)
                 + where
                 + ":"
                 + label(parameter)
                 + ":"
-                + action(parameter);
-    out.append(" \\\n    ").append(quoted(spec));
+                + completionAction(parameter);
+    out.append(" \\\n    ").append(shellQuote(spec));
   }
 
   /**
    * Returns the zsh action that completes an argument: a list of choices, a file, a directory, or
    * nothing.
    */
-  private static String action(ArgSpec argument) {
+  private static String completionAction(ArgSpec argument) {
     String label = argument.paramLabel();
     if (label.matches("[a-z]+(\\|[a-z]+)+")) {
       return "(" + label.replace('|', ' ') + ")";
@@ -108,19 +111,19 @@ final class ZshCompletion {
     return argument.paramLabel().replace(":", "\\:");
   }
 
-  private static String first(ArgSpec argument) {
+  private static String shortDescription(ArgSpec argument) {
     return String.join(" ", argument.description()).replaceAll(" ?\\(?\\$\\{[^}]*}\\)?", "");
   }
 
-  private static String first(CommandSpec command) {
+  private static String shortDescription(CommandSpec command) {
     return command.usageMessage().description()[0];
   }
 
-  private static String bracketed(String text) {
+  private static String escapeDescription(String text) {
     return text.replaceAll("([\\[\\]:])", "\\\\$1");
   }
 
-  private static String quoted(String text) {
+  private static String shellQuote(String text) {
     return "'" + text.replace("'", "'\\''") + "'";
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Generates man pages and shell completions at build time from the command and setting definitions,
- * so that they always match the programs. Start with {@link Manual}.
+ * so that they always match the programs. Start with {@link ManPageGenerator}.
  */
 @NullMarked
 package io.ssyncd.manual;

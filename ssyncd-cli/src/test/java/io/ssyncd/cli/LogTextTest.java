@@ -45,7 +45,7 @@ class LogTextTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/logback.xml", "/logback-daemon.xml"})
-  void noNameBeginsALineOrSteersATerminal(String configuration) throws Exception {
+  void escapesNewlinesAndTerminalControlsInLogMessages(String configuration) throws Exception {
     List<String> lines =
         lines(configuration, EVIL, new IOException(EVIL, new IllegalStateException(EVIL)));
 
@@ -62,7 +62,7 @@ class LogTextTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/logback.xml", "/logback-daemon.xml"})
-  void aPlainLineIsAsItWas(String configuration) throws Exception {
+  void leavesPlainMessageUnchanged(String configuration) throws Exception {
     assertThat(lines(configuration, "Müller", null))
         .singleElement()
         .asString()

@@ -15,9 +15,9 @@ class ComparisonTextTest {
   }
 
   @Test
-  void aDigestIsOneLineForEachScope() throws Exception {
+  void digestPrintsOneLinePerScope() throws Exception {
     String text =
-        DigestCommand.text(
+        DigestCommand.formatReport(
             new DigestResponse(
                 json(
                     """
@@ -46,9 +46,9 @@ class ComparisonTextTest {
   }
 
   @Test
-  void aDiffNamesRecordsAndShowsNeitherSecretsNorCommandsOfATerminal() throws Exception {
+  void diffListsRecordsHidingSecretsAndEscapingControlCharacters() throws Exception {
     String text =
-        DiffText.of(
+        DiffText.format(
             new DiffResponse(
                 json(
                     """

@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.StandardProtocolFamily;
@@ -27,19 +27,19 @@ class ControlClientTest {
   @TempDir Path dir;
 
   @Test
-  void aDaemonThatStandsStillIsNotWaitedForForEver() throws Exception {
+  void timesOutWhenTheDaemonNeverResponds() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ServerSocketChannel stopped = listening(path)) {
       assertThat(stopped.isOpen()).isTrue();
       ControlException failure = failure(path);
-      assertThat(failure.exit()).isEqualTo(Exit.TRY_AGAIN);
+      assertThat(failure.exitCode()).isEqualTo(ExitCode.TRY_AGAIN);
       assertThat(failure.code()).isEqualTo("no-answer");
       assertThat(failure).hasMessageContaining("s.sock");
     }
   }
 
   @Test
-  void norIsOneThatStandsStillInTheMiddleOfItsAnswer() throws Exception {
+  void timesOutWhenTheDaemonStallsMidResponse() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ServerSocketChannel server = listening(path)) {
       List<SocketChannel> kept = new ArrayList<>();
@@ -55,7 +55,7 @@ class ControlClientTest {
                 }
               });
       daemon.start();
-      assertThat(failure(path).exit()).isEqualTo(Exit.TRY_AGAIN);
+      assertThat(failure(path).exitCode()).isEqualTo(ExitCode.TRY_AGAIN);
       daemon.join();
       for (SocketChannel client : kept) {
         client.close();
@@ -65,7 +65,7 @@ class ControlClientTest {
 
   /** Whoever listened where the master should be could draw on the operator's terminal. */
   @Test
-  void controlCharactersInARefusalAreShownAndNotObeyed() throws Exception {
+  void escapesControlCharactersInErrorResponses() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ServerSocketChannel server = listening(path)) {
       Thread daemon =
@@ -83,7 +83,7 @@ class ControlClientTest {
       ByteArrayOutputStream said = new ByteArrayOutputStream();
       PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
       assertThat(Main.run(err, err, "--socket", path.toString(), "members"))
-          .isEqualTo(Exit.TRY_AGAIN);
+          .isEqualTo(ExitCode.TRY_AGAIN);
       daemon.join();
       assertThat(said.toString(StandardCharsets.UTF_8))
           .isEqualTo("ssyncdctl: it says\\x1b[2J\nand more\n");
@@ -99,6 +99,6 @@ class ControlClientTest {
   private static ControlException failure(Path path) {
     return catchThrowableOfType(
         ControlException.class,
-        () -> ControlClient.ask(path, CliContext.newRequest("status"), SHORT, item -> {}));
+        () -> ControlClient.sendRequest(path, CliContext.newRequest("status"), SHORT, item -> {}));
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -22,22 +22,22 @@ class HelpTest {
   private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
   @Test
-  void theHelpNamesEveryVerbUnderWhatItIsFor() {
-    assertThat(run("--help")).isEqualTo(Exit.OK);
+  void helpListsEveryCommandUnderItsTopic() {
+    assertThat(run("--help")).isEqualTo(ExitCode.OK);
     List<String> lines = out().lines().toList();
-    for (Topic topic : Topic.values()) {
-      int heading = lines.indexOf(topic.words() + ":");
-      assertThat(heading).as(topic.words()).isPositive();
-      assertThat(lines.get(heading + 1)).startsWith("  " + topic.verbs().get(0) + " ");
+    for (CommandGroup topic : CommandGroup.values()) {
+      int heading = lines.indexOf(topic.heading() + ":");
+      assertThat(heading).as(topic.heading()).isPositive();
+      assertThat(lines.get(heading + 1)).startsWith("  " + topic.commandNames().get(0) + " ");
     }
-    for (String verb : Topic.all().keySet()) {
+    for (String verb : CommandGroup.allCommandsByName().keySet()) {
       assertThat(lines).anySatisfy(line -> assertThat(line).startsWith("  " + verb + " "));
     }
   }
 
   @Test
-  void aVerbIsCalledAsItsClassIs() {
-    for (Map.Entry<String, Class<?>> each : Topic.all().entrySet()) {
+  void commandNameMatchesItsClassName() {
+    for (Map.Entry<String, Class<?>> each : CommandGroup.allCommandsByName().entrySet()) {
       assertThat(each.getValue().getAnnotation(Command.class).name()).isEqualTo(each.getKey());
     }
     assertThat(Main.class.getAnnotation(Command.class).subcommands())
@@ -46,7 +46,7 @@ class HelpTest {
   }
 
   @Test
-  void everyVerbTeachesByExamples() {
+  void helpOfEveryCommandHasAnExample() {
     for (CommandSpec verb : leaves(Main.commandLine())) {
       assertThat(verb.usageMessage().footer())
           .as("the footer of " + verb.qualifiedName())
@@ -55,7 +55,7 @@ class HelpTest {
   }
 
   @Test
-  void everyHelpFitsTheScreenAsItWasWritten() {
+  void helpOfEveryCommandFitsIn80Columns() {
     for (CommandSpec verb : leaves(Main.commandLine())) {
       List<String> args =
           new ArrayList<>(
@@ -63,7 +63,7 @@ class HelpTest {
                   .subList(1, verb.qualifiedName().split(" ").length));
       args.add("--help");
       out.reset();
-      assertThat(run(args.toArray(String[]::new))).as(verb.qualifiedName()).isEqualTo(Exit.OK);
+      assertThat(run(args.toArray(String[]::new))).as(verb.qualifiedName()).isEqualTo(ExitCode.OK);
       for (String line : verb.usageMessage().footer()) {
         assertThat(line.length()).as(line).isLessThan(COLUMNS);
       }
@@ -74,8 +74,8 @@ class HelpTest {
   }
 
   @Test
-  void aMistypedVerbIsGuessed() {
-    assertThat(run("statsu")).isEqualTo(Exit.USAGE);
+  void suggestsCorrectionForMistypedCommand() {
+    assertThat(run("statsu")).isEqualTo(ExitCode.USAGE);
     assertThat(err())
         .isEqualTo(
             "ssyncdctl: unknown command statsu; did you mean status?\n"
@@ -83,8 +83,8 @@ class HelpTest {
   }
 
   @Test
-  void aMistypedOptionIsGuessed() {
-    assertThat(run("write", "--dryrun", "http")).isEqualTo(Exit.USAGE);
+  void suggestsCorrectionForMistypedOption() {
+    assertThat(run("write", "--dryrun", "http")).isEqualTo(ExitCode.USAGE);
     assertThat(err())
         .isEqualTo(
             "ssyncdctl write: unknown option --dryrun; did you mean --dry-run?\n"
@@ -92,20 +92,23 @@ class HelpTest {
   }
 
   @Test
-  void whatIsNotMeantForATerminalIsNotObeyedByIt() {
-    assertThat(run("st\u001b[2J")).isEqualTo(Exit.USAGE);
+  void escapesControlCharactersInUsageErrors() {
+    assertThat(run("st\u001b[2J")).isEqualTo(ExitCode.USAGE);
     assertThat(err()).contains("\\x1b[2J").doesNotContain("\u001b");
   }
 
   @Test
-  void onlyTheVerbThatIsNamedIsRead() {
-    assertThat(Topic.of("-o", "json", "status")).isEqualTo(List.of(StatusCommand.class));
-    assertThat(Topic.of("statsu")).hasSameSizeAs(Topic.all().keySet());
-    assertThat(Topic.of("status", "--help")).hasSameSizeAs(Topic.all().keySet());
+  void loadsOnlyTheClassOfTheRequestedCommand() {
+    assertThat(CommandGroup.commandsToLoad("-o", "json", "status"))
+        .isEqualTo(List.of(StatusCommand.class));
+    assertThat(CommandGroup.commandsToLoad("statsu"))
+        .hasSameSizeAs(CommandGroup.allCommandsByName().keySet());
+    assertThat(CommandGroup.commandsToLoad("status", "--help"))
+        .hasSameSizeAs(CommandGroup.allCommandsByName().keySet());
   }
 
   @Test
-  void noCodesForColoursWhereNobodySeesThem() {
+  void omitsColorCodesWhenOutputIsNotATerminal() {
     run("--help");
     assertThat(out()).doesNotContain("\u001b");
   }
@@ -138,14 +141,14 @@ class HelpTest {
       run((command + " --help").strip().split(" "));
       String expected = out();
       out.reset();
-      assertThat(run(("help " + command).split(" "))).isEqualTo(Exit.OK);
+      assertThat(run(("help " + command).split(" "))).isEqualTo(ExitCode.OK);
       assertThat(out()).startsWith("Usage: ").isEqualTo(expected);
     }
   }
 
   @Test
   void helpForAnUnknownCommandSuggestsOne() {
-    assertThat(run("help", "files", "wirte")).isEqualTo(Exit.USAGE);
+    assertThat(run("help", "files", "wirte")).isEqualTo(ExitCode.USAGE);
     assertThat(err()).contains("wirte", "did you mean write?");
   }
 

@@ -17,9 +17,9 @@ class JsonTextTest {
   @Test
   void readsAndWritesAsAnObjectMapperDoes() throws IOException {
     ObjectMapper mapper = new ObjectMapper();
-    JsonNode read = JsonText.read(DOCUMENT);
+    JsonNode read = JsonText.parse(DOCUMENT);
     assertThat(read).isEqualTo(mapper.readTree(DOCUMENT));
-    assertThat(JsonText.of(read))
+    assertThat(JsonText.serialize(read))
         .isEqualTo(mapper.writeValueAsString(read))
         .isEqualTo(DOCUMENT.replace("\\u001b", "\\u001B"));
   }
@@ -27,16 +27,16 @@ class JsonTextTest {
   @Test
   void controlCharactersBeyondAsciiAreEscaped() throws IOException {
     String foreign = "a\u007f\u009b1m\u00e9";
-    String text = JsonText.of(JsonNodeFactory.instance.objectNode().put("key", foreign));
+    String text = JsonText.serialize(JsonNodeFactory.instance.objectNode().put("key", foreign));
     assertThat(text).isEqualTo("{\"key\":\"a\\u007F\\u009B1m\u00e9\"}");
-    assertThat(JsonText.read(text).path("key").asText()).isEqualTo(foreign);
+    assertThat(JsonText.parse(text).path("key").asText()).isEqualTo(foreign);
   }
 
   @Test
-  void whatIsNotOneDocumentIsAnError() throws IOException {
-    assertThat(JsonText.read("").isMissingNode()).isTrue();
-    assertThatThrownBy(() -> JsonText.read("{} {}")).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> JsonText.read("{\"a\":")).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> JsonText.read("[".repeat(100_000))).isInstanceOf(IOException.class);
+  void rejectsInputThatIsNotExactlyOneJsonDocument() throws IOException {
+    assertThat(JsonText.parse("").isMissingNode()).isTrue();
+    assertThatThrownBy(() -> JsonText.parse("{} {}")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> JsonText.parse("{\"a\":")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> JsonText.parse("[".repeat(100_000))).isInstanceOf(IOException.class);
   }
 }

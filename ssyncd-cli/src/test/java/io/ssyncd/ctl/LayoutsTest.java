@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.TopResponse;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.node.WarningCode;
 import java.time.Duration;
 import java.time.Instant;
@@ -131,7 +131,7 @@ class LayoutsTest {
   }
 
   private static String text(ObjectNode status, int exit) {
-    return StatusText.of(new Answer(exit, status), NOW, 10, Verbosity.NORMAL);
+    return StatusText.of(new DaemonResponse(exit, status), NOW, 10, Verbosity.NORMAL);
   }
 
   private static ObjectNode member(ObjectNode status, int index) {
@@ -157,68 +157,70 @@ class LayoutsTest {
   }
 
   private static String headline(ObjectNode status, int exit) {
-    return Headline.of(new Answer(exit, status));
+    return StatusHeadline.of(new DaemonResponse(exit, status));
   }
 
   @Test
-  void promisesALosslessFailoverOnlyIfOneIsPossibleAndFree() {
-    assertThat(headline(ready(), Exit.OK)).contains("lose nothing");
-    assertThat(headline(healthy(2, 0), Exit.OK)).contains("too small");
-    assertThat(headline(healthy(3, 0), Exit.OK)).contains("does not report readiness");
+  void headlinePromisesLosslessFailoverOnlyWhenAllMembersAreReady() {
+    assertThat(headline(ready(), ExitCode.OK)).contains("lose nothing");
+    assertThat(headline(healthy(2, 0), ExitCode.OK)).contains("too small");
+    assertThat(headline(healthy(3, 0), ExitCode.OK)).contains("does not report readiness");
     ObjectNode planned = ready();
     problem(planned, 1, "http f1", "state-lost").put("deliberate", true);
-    assertThat(headline(planned, Exit.OK)).contains("known costs");
+    assertThat(headline(planned, ExitCode.OK)).contains("known costs");
   }
 
   @Test
-  void degradedTellsFailingClientsFromMovingClients() {
+  void degradedHeadlineDistinguishesOutageFromLostStickiness() {
     ObjectNode status = ready();
     problem(status, 1, "http f1", "state-lost");
-    assertThat(headline(status, Exit.DEGRADED))
+    assertThat(headline(status, ExitCode.DEGRADED))
         .startsWith("DEGRADED: A failover to lb2 would move some clients")
         .contains("Ready to take over: lb3.");
     problem(status, 1, "nft", "outage");
-    assertThat(headline(status, Exit.DEGRADED)).contains("lb2 would make client requests fail");
+    assertThat(headline(status, ExitCode.DEGRADED)).contains("lb2 would make client requests fail");
     problem(status, 1, "maintenance", "outage");
     member(status, 2).put("reachable", false);
-    assertThat(headline(status, Exit.DEGRADED))
+    assertThat(headline(status, ExitCode.DEGRADED))
         .contains("lb2 is in maintenance mode", "lb3 is unreachable", "another failure")
         .doesNotContain("requests fail");
   }
 
   @Test
-  void noQuorumTellsABlockedPortFromMissingVoters() {
+  void noQuorumHeadlineDistinguishesBlockedPortFromMissingVoters() {
     ObjectNode status = ready().put("quorum", false);
-    assertThat(headline(status, Exit.NO_QUORUM)).startsWith("NO QUORUM").contains("cluster port");
+    assertThat(headline(status, ExitCode.NO_QUORUM))
+        .startsWith("NO QUORUM")
+        .contains("cluster port");
     member(status, 1).put("reachable", false);
     member(status, 2).put("reachable", false);
-    assertThat(headline(status, Exit.NO_QUORUM)).contains("Too few voters");
+    assertThat(headline(status, ExitCode.NO_QUORUM)).contains("Too few voters");
   }
 
   @Test
-  void aStrictStandbyNamesTheVipHolderAndShowsNoFault() {
+  void standbyWithStrictGateShowsVipHolderAndHidesExpectedVrrpFault() {
     ObjectNode status = ready().put("node", "lb2");
     member(status, 0).put("holdsVip", true).put("lastContactMs", 2500);
     ObjectNode keepalived = status.putObject("keepalived").put("vip", "elsewhere");
     keepalived.put("track", -254).put("trackWhy", "another member leads");
     keepalived.putObject("instances").put("VI_1", "FAULT");
-    assertThat(text(status, Exit.OK))
+    assertThat(text(status, ExitCode.OK))
         .contains("VIP      on lb1")
         .containsPattern("lb1 +leader +ready +2 s ago")
         .doesNotContain("FAULT", "-254");
     keepalived.put("track", 0);
-    assertThat(text(status, Exit.OK)).contains("FAULT for VI_1");
+    assertThat(text(status, ExitCode.OK)).contains("FAULT for VI_1");
   }
 
   @Test
   void longAddressesAreNotCut() {
     String address = "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535";
     assertThat(MembersText.of(new ClusterView(extreme()).members())).contains(address);
-    assertThat(text(extreme(), Exit.DEGRADED)).contains(address);
+    assertThat(text(extreme(), ExitCode.DEGRADED)).contains(address);
   }
 
   @Test
-  void topSumsAllMapsAndHeadsMarksAsSuch() {
+  void topSumsAllNftMapsAndShowsMarkColumn() {
     ObjectNode top = healthy(3, 0);
     top.putArray("feeds").addObject().put("kind", "nft").put("scope", "*").put("connected", true);
     top.putArray("scopes")
@@ -230,24 +232,24 @@ class LayoutsTest {
     assertThat(
             TopText.of(
                 new TopResponse(top),
-                Rates.between(new TopResponse(top), new TopResponse(top)),
+                ReplicationRates.between(new TopResponse(top), new TopResponse(top)),
                 24))
         .containsPattern("nft \\(all maps\\) +100 ")
         .contains(" MARK ");
   }
 
-  private static void fits(String text) {
+  private static void assertFits80Columns(String text) {
     assertThat(text.lines())
         .allSatisfy(
             line -> {
-              assertThat(Columns.width(line)).as(line).isLessThanOrEqualTo(80);
+              assertThat(ColumnText.displayWidth(line)).as(line).isLessThanOrEqualTo(80);
               assertThat(line.chars().noneMatch(Character::isISOControl)).as(line).isTrue();
             });
   }
 
   @Test
-  void aHealthyClusterIsUnderstoodAtAGlance() {
-    String text = text(healthy(3, 1), Exit.OK);
+  void healthyStatusFitsOneScreenAndHidesRaftDetails() {
+    String text = text(healthy(3, 1), ExitCode.OK);
 
     assertThat(text)
         .startsWith("HEALTHY: ")
@@ -255,61 +257,69 @@ class LayoutsTest {
         .containsPattern("http f1 +1000 OK")
         .doesNotContain("INGESTING", "VERIFIED", "FOLLOWER", "term", "epoch", "912", "SINK");
     assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
-    assertThat(StatusText.of(new Answer(Exit.OK, healthy(3, 1)), NOW, 10, Verbosity.VERBOSE))
+    assertThat(
+            StatusText.of(
+                new DaemonResponse(ExitCode.OK, healthy(3, 1)), NOW, 10, Verbosity.VERBOSE))
         .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
-    fits(text);
+    assertFits80Columns(text);
   }
 
   @Test
-  void aHealthyVerdictNamesWhatDatasetsLoseInACrash() {
+  void healthyHeadlineMentionsPossibleDatasetLoss() {
     ObjectNode status = healthy(3, 1);
     status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
-    assertThat(Headline.of(new Answer(Exit.OK, status))).contains("lose nothing");
+    assertThat(StatusHeadline.of(new DaemonResponse(ExitCode.OK, status))).contains("lose nothing");
 
     status.putArray("data").addObject().put("name", "www");
 
-    assertThat(Headline.of(new Answer(Exit.OK, status)))
+    assertThat(StatusHeadline.of(new DaemonResponse(ExitCode.OK, status)))
         .contains("datasets lose")
         .doesNotContain("lose nothing");
   }
 
   @Test
-  void whoHoldsAnUpgradeUpIsNamed() {
+  void statusNamesTheMemberThatBlocksAnUpgrade() {
     ObjectNode status = healthy(3, 1);
     status.putArray("awaited").add("lb3");
 
-    assertThat(text(status, Exit.OK)).contains("Upgrade  waiting for lb3;");
+    assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;");
   }
 
   @Test
-  void theLongestNamesAndLargestNumbersFit() {
+  void longestNamesAndLargestNumbersFitIn80Columns() {
     ObjectNode status = extreme();
 
-    fits(text(status, Exit.OK));
-    fits(
+    assertFits80Columns(text(status, ExitCode.OK));
+    assertFits80Columns(
         StatusText.of(
-            new Answer(Exit.DEGRADED, status), NOW, Integer.MAX_VALUE, Verbosity.VERBOSE));
-    fits(MembersText.of(new ClusterView(status).members()));
-    String some = text(status, Exit.OK);
+            new DaemonResponse(ExitCode.DEGRADED, status),
+            NOW,
+            Integer.MAX_VALUE,
+            Verbosity.VERBOSE));
+    assertFits80Columns(MembersText.of(new ClusterView(status).members()));
+    String some = text(status, ExitCode.OK);
     assertThat(some)
         .contains("and 15 more; see ssyncdctl members", "more; see ssyncdctl status --all");
     assertThat(some).as("trouble comes first").contains("NOT CONNECTED");
   }
 
   @Test
-  void aQuorumIsSafeAtRiskOrLost() {
+  void reportsQuorumAsSafeAtRiskOrLost() {
     ObjectNode three = healthy(3, 0);
     ((ObjectNode) three.path("members").get(2)).put("reachable", false);
     three.put("inSync", false);
-    assertThat(Verdicts.quorum(new StatusResponse(three))).startsWith("AT RISK: 2 of 3");
-    assertThat(Verdicts.sync(new StatusResponse(three), Columns::name))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(three)))
+        .startsWith("AT RISK: 2 of 3");
+    assertThat(StatusSummary.describeSync(new StatusResponse(three), ColumnText::abbreviateName))
         .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
-    assertThat(Verdicts.quorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
-    assertThat(Verdicts.leader(new StatusResponse(three), Columns::name)).startsWith("NONE");
-    assertThat(Verdicts.quorum(new StatusResponse(healthy(2, 0)))).startsWith("AT RISK");
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
+    assertThat(StatusSummary.describeLeader(new StatusResponse(three), ColumnText::abbreviateName))
+        .startsWith("NONE");
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthy(2, 0))))
+        .startsWith("AT RISK");
     ObjectNode aside = healthy(3, 0);
     for (String name : new String[] {"lb2", "lb3"}) {
       aside
@@ -319,50 +329,50 @@ class LayoutsTest {
           .putObject("fields")
           .put("member", name);
     }
-    assertThat(Verdicts.quorum(new StatusResponse(aside)))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(aside)))
         .startsWith("AT RISK")
         .endsWith("2 in maintenance mode");
-    assertThat(Verdicts.quorum(new StatusResponse(healthy(5, 0))))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthy(5, 0))))
         .endsWith("; 2 more members may fail");
   }
 
   /** A member that was dead for an hour was shown 0 entries behind. */
   @Test
-  void howFarBehindIsWhoDoesNotAnswerIsNotTold() {
+  void omitsLagOfUnreachableMember() {
     ObjectNode status = healthy(3, 0);
     ((ObjectNode) status.path("members").get(2)).put("reachable", false);
 
-    assertThat(text(status, Exit.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
+    assertThat(text(status, ExitCode.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
     assertThat(MembersText.of(new ClusterView(status).members()))
         .containsPattern("lb3 .* NO +912 +- +- ");
   }
 
   @Test
-  void whoIsALittleBehindIsNotOutOfSync() {
+  void slightlyLaggingMemberIsNotReportedAsOutOfSync() {
     ObjectNode status = healthy(3, 0).put("inSync", false);
     ((ObjectNode) status.path("members").get(1)).put("lagEntries", 2);
 
-    assertThat(Verdicts.sync(new StatusResponse(status), Columns::name))
+    assertThat(StatusSummary.describeSync(new StatusResponse(status), ColumnText::abbreviateName))
         .contains("lb2")
         .doesNotContain("NOT IN SYNC");
   }
 
   @Test
-  void whatIsWrongComesWithWhatToDo() {
+  void warningIsFollowedByAdvice() {
     ObjectNode status = healthy(2, 0);
     ((ArrayNode) status.path("warnings"))
         .addObject()
         .put("code", "two-nodes")
         .put("text", "two voters");
 
-    assertThat(text(status, Exit.OK))
+    assertThat(text(status, ExitCode.OK))
         .endsWith(
             "! two-nodes: two voters\n"
                 + "  -> Add a witness: ssyncdctl member add NAME HOST:PORT --witness\n");
   }
 
   @Test
-  void topFitsWhateverThereIs() {
+  void topFitsTheTerminalWithExtremeValues() {
     ObjectNode top = extreme();
     top.put("changes", Long.MAX_VALUE).put("moreBackends", 7);
     top.set("feeds", top.path("sources"));
@@ -394,10 +404,11 @@ class LayoutsTest {
           .put("verifiedMs", 700)
           .put("ingestingMs", 820);
     }
-    Rates rates = new Rates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
+    ReplicationRates rates =
+        new ReplicationRates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
     for (int lines : new int[] {24, 50, 1000}) {
       String text = TopText.of(new TopResponse(top), rates, lines);
-      fits(text);
+      assertFits80Columns(text);
       assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
       if (lines >= 30) {
         assertThat(text.lines()).hasSizeLessThanOrEqualTo(lines);
@@ -406,7 +417,7 @@ class LayoutsTest {
   }
 
   @Test
-  void topOfASmallClusterHasRoomOnATerminal() {
+  void topOfSmallClusterFitsIn24Lines() {
     ObjectNode top = healthy(3, 2);
     top.set("feeds", top.path("sources"));
     top.putArray("scopes");
@@ -425,7 +436,7 @@ class LayoutsTest {
     ObjectNode later = top.deepCopy();
     later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
-    Rates rates = Rates.between(new TopResponse(top), new TopResponse(later));
+    ReplicationRates rates = ReplicationRates.between(new TopResponse(top), new TopResponse(later));
 
     String text = TopText.of(new TopResponse(later), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
@@ -437,18 +448,19 @@ class LayoutsTest {
   }
 
   @Test
-  void aCounterThatWentBackHasNoRate() {
+  void rateIsZeroWhenCounterDecreases() {
     ObjectNode before = healthy(1, 0);
     ObjectNode after =
         healthy(1, 0).put("appliedIndex", 1).put("at", NOW.plusSeconds(1).toString());
     before.putArray("feeds");
     after.putArray("feeds");
 
-    assertThat(Rates.between(new TopResponse(before), new TopResponse(after)).entries()).isZero();
+    assertThat(ReplicationRates.between(new TopResponse(before), new TopResponse(after)).entries())
+        .isZero();
   }
 
   @Test
-  void whereAClientIsStuckFits() {
+  void findOutputShowsBackendAndFitsIn80Columns() {
     ObjectNode found = JSON.objectNode();
     found.putObject("log").put("from", 100).put("to", 912);
     ObjectNode match = found.putArray("matches").addObject();
@@ -457,20 +469,20 @@ class LayoutsTest {
     match.put("lastAccessMs", 1_767_225_600_000L);
     match.putObject("since").put("index", 120).put("at", NOW.toString()).put("certain", false);
     match.putObject("latest").put("index", 130).put("at", NOW.toString());
-    String text = FindCommand.text(new SearchResponse(found));
-    fits(text);
+    String text = FindCommand.formatMatches(new SearchResponse(found));
+    assertFits80Columns(text);
     assertThat(text.replaceAll("\\s+", " "))
         .contains(
             "session 0a1b2c3d (secret key hidden)", "listener #0, service #1", "backend 10.1.1.3,")
         .contains("at log index 120", "possibly before index 100", "updated at index 130");
 
     match.putObject("since").putNull("index").putNull("at").put("certain", true);
-    assertThat(FindCommand.text(new SearchResponse(found)).replaceAll("\\s+", " "))
+    assertThat(FindCommand.formatMatches(new SearchResponse(found)).replaceAll("\\s+", " "))
         .contains("assigned before log index 100");
   }
 
   @Test
-  void aHistoryFits() {
+  void historyOutputFitsIn80Columns() {
     ObjectNode history = JSON.objectNode();
     history.putObject("log").put("from", 100).put("to", 912);
     ObjectNode record = history.putArray("records").addObject();
@@ -482,34 +494,35 @@ class LayoutsTest {
     put.put("ttl", 64).put("lastSeenMs", 1_767_225_600_000L);
     put.putArray("stampsMs").add(1_767_225_600_000L);
     changes.addObject().put("index", 130).put("at", NOW.toString()).put("op", "clear");
-    String text = HistoryCommand.text(new SearchResponse(history));
+    String text = HistoryCommand.formatHistory(new SearchResponse(history));
 
     assertThat(text).contains("index 100 to 912", "3 older", "no longer exists");
-    fits(text);
+    assertFits80Columns(text);
   }
 
   @Test
-  void aSessionIsWhereItsServiceAndBackendAreCalledSo() {
+  void sessionTextShowsServiceNameAndBackendAddress() {
     ObjectNode session = JSON.objectNode().put("kind", "http").put("scope", "shop");
     session.put("listener", 0).put("service", 1).put("port", 443).put("serviceName", "web");
     session.put("serviceHere", true).put("key", "abc").put("backend", 0);
     session.put("address", "10.0.0.11").put("backendPort", 8080).put("backendHere", true);
-    assertThat(RecordText.place(new RecordView(session)))
+    assertThat(RecordText.describeLocationAndKey(new RecordView(session)))
         .isEqualTo("http shop, port 443, service web, key abc");
-    assertThat(RecordText.value(new RecordView(session)))
+    assertThat(RecordText.describeValue(new RecordView(session)))
         .startsWith("backend 10.0.0.11:8080, last used ");
 
     session.putNull("serviceName").put("address", "2001:db8::1");
-    assertThat(RecordText.place(new RecordView(session))).contains("port 443, service #1, ");
-    assertThat(RecordText.value(new RecordView(session)))
+    assertThat(RecordText.describeLocationAndKey(new RecordView(session)))
+        .contains("port 443, service #1, ");
+    assertThat(RecordText.describeValue(new RecordView(session)))
         .startsWith("backend [2001:db8::1]:8080, ");
 
     session.putNull("backendPort").put("backendHere", false);
-    assertThat(RecordText.value(new RecordView(session)))
+    assertThat(RecordText.describeValue(new RecordView(session)))
         .startsWith("backend 2001:db8::1 (not on this host), ");
 
     session.put("service", 195948557).put("serviceHere", false);
-    assertThat(RecordText.place(new RecordView(session)))
+    assertThat(RecordText.describeLocationAndKey(new RecordView(session)))
         .contains("port 443, service #195948557 (not on this host), ");
   }
 }

@@ -42,7 +42,7 @@ class ManualTest {
       Map.of("HOST:PORT", "10.0.0.4:7777", "ADDRESS:PORT", "10.0.0.1:7777", "VERB", "status");
 
   @Test
-  void everyCommandIsOne() throws IOException {
+  void everyCommandInTheManualParses() throws IOException {
     Set<String> commands = new TreeSet<>();
     for (Path page : pages()) {
       Matcher found = COMMAND.matcher(Files.readString(page));
@@ -96,7 +96,7 @@ class ManualTest {
   }
 
   @Test
-  void everyLinkLeadsSomewhere() throws IOException {
+  void everyLinkInTheManualResolves() throws IOException {
     Set<String> dead = new TreeSet<>();
     for (Path page : pages()) {
       Matcher link = LINK.matcher(Files.readString(page));

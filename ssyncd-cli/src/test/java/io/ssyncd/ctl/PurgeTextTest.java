@@ -8,11 +8,11 @@ import org.junit.jupiter.api.Test;
 
 class PurgeTextTest {
   @Test
-  void whatWentAndWhoseFilesAreRidOfIt() throws IOException {
+  void listsPurgedRecordsAndMembersThatErasedThem() throws IOException {
     assertThat(
-            PurgeCommand.text(
+            PurgeCommand.formatResult(
                 new PurgeResponse(
-                    JsonText.read(
+                    JsonText.parse(
                         "{\"result\":\"done\",\"scopes\":[{\"kind\":\"http\",\"scope\":\"f1\","
                             + "\"records\":2},{\"kind\":\"recent\",\"scope\":\"T1\",\"records\":1}],"
                             + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}"))))
@@ -21,11 +21,11 @@ class PurgeTextTest {
   }
 
   @Test
-  void whoIsAwayIsNamed() throws IOException {
+  void listsPendingAndUnreachableMembers() throws IOException {
     assertThat(
-            PurgeCommand.text(
+            PurgeCommand.formatResult(
                 new PurgeResponse(
-                    JsonText.read(
+                    JsonText.parse(
                         "{\"result\":\"incomplete\",\"scopes\":[],"
                             + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}"))))
         .isEqualTo(
@@ -36,11 +36,11 @@ class PurgeTextTest {
   }
 
   @Test
-  void whatAProgramCannotTakeOutIsNotCalledGone() throws IOException {
+  void warnsAboutRecordsThatRemainInLocalTables() throws IOException {
     assertThat(
-            PurgeCommand.text(
+            PurgeCommand.formatResult(
                 new PurgeResponse(
-                    JsonText.read(
+                    JsonText.parse(
                         "{\"result\":\"incomplete\",\"scopes\":[{\"kind\":\"custom\","
                             + "\"scope\":\"cellar\",\"records\":1}],\"stays\":[\"custom cellar\"],"
                             + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}"))))

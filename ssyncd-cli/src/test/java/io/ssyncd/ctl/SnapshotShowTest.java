@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
@@ -73,9 +73,9 @@ class SnapshotShowTest {
   }
 
   @Test
-  void itsRecordsAreCountedByFarmAndTableWithoutTheirKeys() throws Exception {
+  void countsRecordsPerFarmAndTableWithoutShowingKeys() throws Exception {
     String file = saved().toString();
-    assertThat(run("snapshot", "show", file)).isEqualTo(Exit.OK);
+    assertThat(run("snapshot", "show", file)).isEqualTo(ExitCode.OK);
     assertThat(out.toString(StandardCharsets.UTF_8))
         .startsWith(
             "5 HTTP sessions and 1 recent entries of cluster prod at log index 2, saved by lb1 at"
@@ -85,21 +85,22 @@ class SnapshotShowTest {
         .containsPattern("recent +T1 +1\n")
         .doesNotContain("secret");
 
-    assertThat(run("-o", "json", "snapshot", "show", file)).isEqualTo(Exit.OK);
-    JsonNode document = JsonText.read(out.toString(StandardCharsets.UTF_8));
+    assertThat(run("-o", "json", "snapshot", "show", file)).isEqualTo(ExitCode.OK);
+    JsonNode document = JsonText.parse(out.toString(StandardCharsets.UTF_8));
     assertThat(document.path("http").asInt()).isEqualTo(5);
     assertThat(document.path("scopes").findValuesAsText("scope"))
         .containsExactly("blog", "shop", "T1");
   }
 
   @Test
-  void aDamagedFileIsRefusedWithThePlaceOfTheDamage() throws Exception {
+  void rejectsCorruptFileAndReportsByteOffset() throws Exception {
     Path file = saved();
     byte[] bytes = Files.readAllBytes(file);
     bytes[bytes.length - 10]++;
     Files.write(file, bytes);
-    assertThat(run("snapshot", "show", file.toString())).isEqualTo(Exit.REFUSED);
+    assertThat(run("snapshot", "show", file.toString())).isEqualTo(ExitCode.REFUSED);
     assertThat(err.toString(StandardCharsets.UTF_8)).contains("byte ");
-    assertThat(run("snapshot", "show", dir.resolve("none").toString())).isEqualTo(Exit.NO_INPUT);
+    assertThat(run("snapshot", "show", dir.resolve("none").toString()))
+        .isEqualTo(ExitCode.NO_INPUT);
   }
 }

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.ControlSocket;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.node.warning.Redaction;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -79,7 +79,7 @@ class SupportTest {
   }
 
   @Test
-  void anArchiveForItsOwnerHasWhatHelpsAndNeitherSecretsNorClients() throws Exception {
+  void supportArchiveIsOwnerOnlyAndOmitsSecretsAndClientAddresses() throws Exception {
     Files.writeString(
         dir.resolve("ssyncd.conf"),
         """
@@ -97,9 +97,9 @@ class SupportTest {
             dir.resolve("s.sock"),
             PosixFilePermissions.fromString("rw-------"),
             Optional.empty(),
-            (request, reply) -> reply.result(Exit.DEGRADED, status()))) {
+            (request, reply) -> reply.sendResult(ExitCode.DEGRADED, status()))) {
       socket.start();
-      assertThat(run(archive)).as("%s", err).isEqualTo(Exit.OK);
+      assertThat(run(archive)).as("%s", err).isEqualTo(ExitCode.OK);
     }
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(archive)))
         .isEqualTo("rw-------");
@@ -119,18 +119,18 @@ class SupportTest {
       }
       assertThat(all).noneMatch(text -> text.contains(CLIENT) || text.contains(TOKEN));
     }
-    JsonNode result = JsonText.read(out.toString(StandardCharsets.UTF_8));
+    JsonNode result = JsonText.parse(out.toString(StandardCharsets.UTF_8));
     assertThat(result.path("missing").has("metrics.txt")).isTrue();
     assertThat(result.path("missing").has("status.json")).isFalse();
   }
 
   @Test
-  void itIsMadeWithoutADaemonAndReplacesNothing() throws Exception {
+  void createsArchiveWithoutDaemonAndNeverOverwritesAFile() throws Exception {
     Path archive = dir.resolve("support.zip");
-    assertThat(run(archive)).isEqualTo(Exit.OK);
-    JsonNode missing = JsonText.read(out.toString(StandardCharsets.UTF_8)).path("missing");
+    assertThat(run(archive)).isEqualTo(ExitCode.OK);
+    JsonNode missing = JsonText.parse(out.toString(StandardCharsets.UTF_8)).path("missing");
     assertThat(missing.path("status.json").asText()).contains("ssyncd is not running here");
     assertThat(missing.path("configuration.txt").asText()).contains("does not exist");
-    assertThat(run(archive)).isEqualTo(Exit.CANNOT_CREATE);
+    assertThat(run(archive)).isEqualTo(ExitCode.CANNOT_CREATE);
   }
 }

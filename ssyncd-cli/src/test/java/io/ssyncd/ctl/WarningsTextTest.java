@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.WarningsJson;
 import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.StatusResponse;
@@ -34,7 +34,7 @@ class WarningsTextTest {
             warning("nft-map-missing", "no set backends", "lb1", "nft"),
             warning("not-ready", "lb2 is not ready", "lb2", "nft"));
 
-    assertThat(render(WarningsJson.of(warnings)))
+    assertThat(render(WarningsJson.encode(warnings)))
         .isEqualTo(
             """
 
@@ -67,24 +67,26 @@ class WarningsTextTest {
   }
 
   @Test
-  void showsTheAdviceOfALaterDaemon() throws IOException {
+  void showsAdviceSentByANewerDaemon() throws IOException {
     assertThat(render(json("[{'code':'later','text':'x','advice':'Do this.'}]")))
         .isEqualTo("\n! later: x\n  -> Do this.\n");
   }
 
   @Test
-  void countsMembersOutOfServiceByFieldAndNotByText() throws IOException {
+  void countsMembersInMaintenanceByWarningFieldNotText() throws IOException {
     String status =
         "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
             + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";
 
     assertThat(
-            Verdicts.quorum(new StatusResponse(json(status.formatted(",'fields':{'member':'b'}")))))
+            StatusSummary.describeQuorum(
+                new StatusResponse(json(status.formatted(",'fields':{'member':'b'}")))))
         .endsWith("1 in maintenance mode");
     assertThat(
-            Verdicts.quorum(new StatusResponse(json(status.formatted(",'fields':{'member':'c'}")))))
+            StatusSummary.describeQuorum(
+                new StatusResponse(json(status.formatted(",'fields':{'member':'c'}")))))
         .doesNotContain("maintenance");
-    assertThat(Verdicts.quorum(new StatusResponse(json(status.formatted("")))))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(json(status.formatted("")))))
         .as("a 1.0.0 daemon sends no fields")
         .endsWith("1 in maintenance mode");
   }

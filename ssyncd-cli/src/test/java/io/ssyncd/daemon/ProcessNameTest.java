@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ProcessNameTest {
   @Test
   @EnabledOnOs(OS.LINUX)
-  void theKernelKnowsTheProcessByItsName() throws IOException {
+  void setsProcessNameInProcComm() throws IOException {
     Path comm = Path.of("/proc", Long.toString(ProcessHandle.current().pid()), "comm");
     String before = Files.readString(comm).strip();
     try {
@@ -31,13 +31,15 @@ class ProcessNameTest {
   /** Which keepalived hears of as it hears of any program that begins. */
   @Test
   @EnabledOnOs(OS.LINUX)
-  void onAnOldKernelAProcessOfThatNameLivesAsLongAsThisOne(@TempDir Path directory)
+  void onOldKernelsNamedCompanionProcessExitsWithTheDaemon(@TempDir Path directory)
       throws Exception {
     for (String recent : List.of("5.15.0-91-generic", "6.1.0-18-amd64", "10.0")) {
-      assertThat(ProcessName.beside(recent, directory.resolve("ssyncd"))).as(recent).isNull();
+      assertThat(ProcessName.startMarkerProcessIfNeeded(recent, directory.resolve("ssyncd")))
+          .as(recent)
+          .isNull();
     }
     for (String old : List.of("5.10.0-28-amd64", "4.18.0-553.el8_10.x86_64")) {
-      Process beside = ProcessName.beside(old, directory.resolve("ssyncd"));
+      Process beside = ProcessName.startMarkerProcessIfNeeded(old, directory.resolve("ssyncd"));
       Path comm = Path.of("/proc", Long.toString(beside.pid()), "comm");
       await().atMost(30, TimeUnit.SECONDS).until(() -> Files.readString(comm).equals("ssyncd\n"));
       beside.getOutputStream().close(); // what the end of this process does, by kill -9 too
@@ -46,7 +48,7 @@ class ProcessNameTest {
   }
 
   @Test
-  void aNameTheKernelWouldCutIsRefused() {
+  void rejectsEmptyOrTooLongProcessName() {
     assertThatIllegalArgumentException().isThrownBy(() -> ProcessName.set("sixteen bytes ab"));
     assertThatIllegalArgumentException().isThrownBy(() -> ProcessName.set(""));
   }

@@ -2,7 +2,7 @@ package io.ssyncd.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ class TlsCommandTest {
         new CommandLine(new TlsCommand())
             .setOut(new PrintWriter(new StringWriter()))
             .setErr(new PrintWriter(err));
-    assertThat(command.execute(arguments)).isEqualTo(Exit.OK);
+    assertThat(command.execute(arguments)).isEqualTo(ExitCode.OK);
     return steps;
   }
 }

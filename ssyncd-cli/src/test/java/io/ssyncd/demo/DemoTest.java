@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class DemoTest {
   @Test
-  void theMastersSessionsAreInTheNextOnesPound() throws Exception {
+  void demoFailsOverWithoutLosingReplicatedSessions() throws Exception {
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     int status = new Demo(new PrintStream(said, true, StandardCharsets.UTF_8)).run();
     String output = said.toString(StandardCharsets.UTF_8);

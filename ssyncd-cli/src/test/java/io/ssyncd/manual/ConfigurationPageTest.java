@@ -10,11 +10,11 @@ import org.junit.jupiter.api.Test;
 
 class ConfigurationPageTest {
   @Test
-  void thePageIsCurrent() throws Exception {
+  void configurationReferenceIsUpToDate() throws Exception {
     assertThat(Files.readString(Path.of("../docs/reference/configuration.md")))
         .withFailMessage(
             "docs/reference/configuration.md is out of date. Run:%n%s", ConfigurationPage.COMMAND)
-        .isEqualTo(ConfigurationPage.text());
+        .isEqualTo(ConfigurationPage.renderMarkdown());
   }
 
   @Test

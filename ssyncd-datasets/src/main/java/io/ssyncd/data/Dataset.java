@@ -17,18 +17,18 @@ import java.util.regex.Pattern;
 public record Dataset(
     String name, FileSystem fileSystem, String live, String copies, List<String> unreplicated) {
   /** The maximum number of replicated datasets on one member. */
-  public static final int MOST_SETS = 16;
+  public static final int MAX_DATASETS = 16;
 
   /**
    * The maximum number of ZFS datasets (the top one and its descendants) in one replicated dataset.
    */
-  public static final int MOST_PARTS = 256;
+  public static final int MAX_PARTS = 256;
 
   /**
    * Valid dataset names. Dots are not allowed, because a dot separates the dataset name from the
    * suffix of a preserved copy.
    */
-  public static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,47}");
+  public static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,47}");
 
   /** The file system that stores a dataset. */
   public enum FileSystem {
@@ -37,7 +37,7 @@ public record Dataset(
   }
 
   public Dataset {
-    if (!NAME.matcher(name).matches()) {
+    if (!NAME_PATTERN.matcher(name).matches()) {
       throw new IllegalArgumentException(
           "a dataset name must consist of 1 to 48 letters, digits, _ or -");
     }

@@ -8,28 +8,28 @@ import org.jspecify.annotations.Nullable;
  * The status of a dataset. The last four components are local to this host; the others describe the
  * cluster.
  *
- * @param live the member on which the dataset is live according to the Raft log; null before {@link
- *     Datasets#start}
+ * @param liveMember the member on which the dataset is live according to the Raft log; null before
+ *     {@link Datasets#start}
  * @param serving whether that member is reachable and confirms that the dataset is live
- * @param failing the reachable members whose last operation failed; their recorded state may be
- *     outdated
+ * @param failingMembers the reachable members whose last operation failed; their recorded state may
+ *     be outdated
  * @param origin a description of how the dataset went live; may be empty
  * @param generations the retained generations, oldest first
- * @param copies the replicas of all other balancers, by member name
- * @param aside this host's preserved copies, which {@link Datasets#drop} accepts
+ * @param replicas the replicas of all other balancers, by member name
+ * @param preservedCopies this host's preserved copies, which {@link Datasets#drop} accepts
  * @param freeBytes the free space in this host's pool; -1 if unknown
  * @param pulledBytes the bytes that this daemon has received
  * @param failures the number of this daemon's failed replication cycles
  */
 public record DatasetStatus(
     String name,
-    @Nullable String live,
+    @Nullable String liveMember,
     boolean serving,
-    List<String> failing,
+    List<String> failingMembers,
     String origin,
     List<Generation> generations,
-    List<Copy> copies,
-    List<String> aside,
+    List<Replica> replicas,
+    List<String> preservedCopies,
     long freeBytes,
     long pulledBytes,
     long failures) {
@@ -37,17 +37,17 @@ public record DatasetStatus(
   /**
    * The status of one member's replica.
    *
-   * @param holds its newest complete generation; null if it has none
+   * @param generation its newest complete generation; null if it has none
    * @param age the time since the replica was last known to equal the live dataset, which bounds
    *     the data loss of a failover; null if it has no generation
    * @param bytesBehind the approximate number of bytes written between its generation and the
    *     newest one
    */
-  public record Copy(
+  public record Replica(
       String member,
       boolean reachable,
       State state,
-      @Nullable GenerationName holds,
+      @Nullable GenerationName generation,
       @Nullable Duration age,
       long bytesBehind) {}
 

@@ -6,8 +6,8 @@ import java.util.List;
 
 /**
  * The operator API for a member's datasets. Commands block until they finish. They throw a {@link
- * DataException} with {@link DataException.Reason#REFUSED} for invalid requests, such as an unknown
- * dataset; other failures may be temporary. Thread-safe.
+ * DatasetException} with {@link DatasetException.Reason#REFUSED} for invalid requests, such as an
+ * unknown dataset; other failures may be temporary. Thread-safe.
  */
 public interface Datasets extends AutoCloseable {
   /** Returns the status of all datasets, sorted by name. Never blocks. */
@@ -35,7 +35,7 @@ public interface Datasets extends AutoCloseable {
   Generation pull(String set) throws IOException;
 
   /**
-   * Destroys a preserved copy listed in {@link DatasetStatus#aside}.
+   * Destroys a preserved copy listed in {@link DatasetStatus#preservedCopies}.
    *
    * @return the datasets or paths that were destroyed, or would be in a dry run
    */

@@ -6,10 +6,12 @@ import org.jspecify.annotations.Nullable;
  * A snapshot of a dataset, as recorded in the Raft log. Times are milliseconds since 1970 by the
  * clock of the member that took the snapshot.
  *
- * @param currentMs when the live dataset was last confirmed to equal this snapshot
- * @param written the approximate number of bytes changed by this and all earlier generations
+ * @param confirmedMs when the live dataset was last confirmed to equal this snapshot
+ * @param totalWrittenBytes the approximate number of bytes changed by this and all earlier
+ *     generations
  */
-public record Generation(Snapshot snapshot, long takenMs, long currentMs, long written) {
+public record Generation(
+    DatasetSnapshot snapshot, long takenMs, long confirmedMs, long totalWrittenBytes) {
   public GenerationName name() {
     return snapshot.name();
   }

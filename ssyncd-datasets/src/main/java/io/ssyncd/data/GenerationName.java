@@ -13,22 +13,22 @@ import java.util.regex.Pattern;
  * @param number greater than the number of every ancestor generation
  */
 public record GenerationName(long epoch, long number) {
-  private static final Pattern SNAPSHOT =
+  private static final Pattern SNAPSHOT_NAME =
       Pattern.compile("ssyncd-(0|[1-9]\\d{0,17})-([1-9]\\d{0,17})");
 
   /**
    * Parses a file system snapshot name. Returns an empty result for the snapshots of other tools.
    */
-  public static Optional<GenerationName> ofSnapshot(String name) {
-    Matcher ours = SNAPSHOT.matcher(name);
-    return ours.matches()
+  public static Optional<GenerationName> fromSnapshotName(String name) {
+    Matcher matcher = SNAPSHOT_NAME.matcher(name);
+    return matcher.matches()
         ? Optional.of(
-            new GenerationName(Long.parseLong(ours.group(1)), Long.parseLong(ours.group(2))))
+            new GenerationName(Long.parseLong(matcher.group(1)), Long.parseLong(matcher.group(2))))
         : Optional.empty();
   }
 
   /** Returns the name of this generation's file system snapshots, such as {@code ssyncd-7-812}. */
-  public String snapshot() {
+  public String snapshotName() {
     return "ssyncd-" + this;
   }
 

@@ -17,9 +17,9 @@ import java.util.Set;
  */
 public final class EditHistory {
   /** The maximum number of remembered contents per path. The oldest is dropped first. */
-  static final int MAX_STEPS = 16;
+  static final int MAX_HISTORY_PER_PATH = 16;
 
-  private final Map<String, List<TreeEntry>> steps = new HashMap<>();
+  private final Map<String, List<TreeEntry>> historyByPath = new HashMap<>();
   private final Set<String> deleted = new HashSet<>();
 
   /**
@@ -29,17 +29,17 @@ public final class EditHistory {
   public void observe(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
     base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
-    steps.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
-    steps.forEach((path, seen) -> forgetUpTo(base, path, seen));
+    historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
+    historyByPath.forEach((path, seen) -> forgetUpTo(base, path, seen));
     for (TreeEntry entry : local.values()) {
-      if (Merge.sameContent(entry, base.get(entry.path()))) {
-        steps.remove(entry.path());
+      if (ThreeWayMerge.sameContent(entry, base.get(entry.path()))) {
+        historyByPath.remove(entry.path());
         continue;
       }
-      List<TreeEntry> seen = steps.computeIfAbsent(entry.path(), path -> new ArrayList<>());
-      seen.removeIf(earlier -> Merge.sameContent(earlier, entry));
+      List<TreeEntry> seen = historyByPath.computeIfAbsent(entry.path(), path -> new ArrayList<>());
+      seen.removeIf(earlier -> ThreeWayMerge.sameContent(earlier, entry));
       seen.add(entry);
-      if (seen.size() > MAX_STEPS) {
+      if (seen.size() > MAX_HISTORY_PER_PATH) {
         seen.remove(0);
       }
     }
@@ -51,7 +51,7 @@ public final class EditHistory {
    */
   private static void forgetUpTo(Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
     for (int at = seen.size() - 1; at >= 0; at--) {
-      if (Merge.sameContent(seen.get(at), base.get(path))) {
+      if (ThreeWayMerge.sameContent(seen.get(at), base.get(path))) {
         seen.subList(0, at + 1).clear();
         return;
       }
@@ -68,7 +68,7 @@ public final class EditHistory {
    * version.
    */
   boolean contains(TreeEntry entry) {
-    return steps.getOrDefault(entry.path(), List.of()).stream()
-        .anyMatch(seen -> Merge.sameContent(seen, entry));
+    return historyByPath.getOrDefault(entry.path(), List.of()).stream()
+        .anyMatch(seen -> ThreeWayMerge.sameContent(seen, entry));
   }
 }

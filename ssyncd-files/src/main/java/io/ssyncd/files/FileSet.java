@@ -31,7 +31,7 @@ public record FileSet(
     int keep,
     List<String> only) {
   /** The maximum number of file sets in a cluster. */
-  public static final int MOST_SETS = 32;
+  public static final int MAX_SETS = 32;
 
   public FileSet {
     members = List.copyOf(members);

@@ -15,15 +15,15 @@ import java.util.concurrent.CompletableFuture;
  */
 public interface FileSets extends AutoCloseable {
   /** Returns the status of all file sets, ordered by name. Never blocks. */
-  List<SetStatus> status();
+  List<FileSetStatus> status();
 
   /**
    * Makes all reachable members reread every file of the set, and then returns the set's status.
    */
-  CompletableFuture<SetStatus> verify(String set);
+  CompletableFuture<FileSetStatus> verify(String set);
 
   /** Returns the retained versions, newest first. Never blocks. */
-  List<SetVersion> history(String set);
+  List<FileSetVersion> history(String set);
 
   /**
    * Publishes a directory as a new version.
@@ -33,22 +33,22 @@ public interface FileSets extends AutoCloseable {
    * @param dryRun whether to only stage and check the version on all members, and then drop it
    * @param force whether to publish even if more than half of the previous files are missing
    * @return a future that completes when the version is proven, dropped or rolled back, as its
-   *     state shows. A successful dry run has no {@link SetVersion#why}. If nothing changed, the
-   *     current version is returned. The future fails with {@link RefusedException} (also if
+   *     state shows. A successful dry run has no {@link FileSetVersion#why}. If nothing changed,
+   *     the current version is returned. The future fails with {@link RefusedException} (also if
    *     another version was published first), {@link java.io.IOException} or {@link
    *     io.ssyncd.log.LogUnavailableException}
    */
-  CompletableFuture<SetVersion> publish(
+  CompletableFuture<FileSetVersion> publish(
       String set, Optional<Path> from, String note, boolean dryRun, boolean force);
 
   /** Publishes an earlier version again. Version 0 selects the version before the current one. */
-  CompletableFuture<SetVersion> restore(String set, long version);
+  CompletableFuture<FileSetVersion> restore(String set, long version);
 
   /**
    * Installs the last version that this host has stored, without needing a quorum, and returns that
    * version.
    */
-  CompletableFuture<SetVersion> restoreLastKnown(String set);
+  CompletableFuture<FileSetVersion> restoreLastKnown(String set);
 
   /**
    * Dismisses a set's conflict copies on all members, which clears the warning {@code
@@ -59,13 +59,13 @@ public interface FileSets extends AutoCloseable {
   CompletableFuture<List<Dismissal>> dismiss(String set);
 
   /** Returns the number of this member's undismissed conflict copies, by set. Never blocks. */
-  SortedMap<String, Integer> displaced();
+  SortedMap<String, Integer> conflictCopyCounts();
 
   /**
    * Returns the paths whose local changes this member leaves out of published versions, by set.
    * Never blocks.
    */
-  SortedMap<String, List<Withheld>> withheld();
+  SortedMap<String, List<WithheldPath>> withheldPaths();
 
   /**
    * Returns the file list of a version or of a member's directory.
@@ -75,10 +75,10 @@ public interface FileSets extends AutoCloseable {
   CompletableFuture<Manifest> manifest(String set, String of);
 
   /**
-   * Reads at most {@code most} bytes of the file content with the given hash, from this host or
+   * Reads at most {@code maxBytes} bytes of the file content with the given hash, from this host or
    * from another member.
    */
-  byte[] read(String set, Hash hash, int most) throws IOException;
+  byte[] read(String set, Hash hash, int maxBytes) throws IOException;
 
   /** Returns the current warnings about file sets. */
   List<Warning> warnings();
@@ -94,7 +94,7 @@ public interface FileSets extends AutoCloseable {
    * Applies new settings to an existing file set with the same path. Operations in progress finish
    * with the old settings.
    */
-  void exchange(FileSet set);
+  void reconfigure(FileSet set);
 
   /**
    * Stops all file set activity on this host. The installation of a version that is in progress is

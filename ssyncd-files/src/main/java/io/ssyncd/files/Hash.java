@@ -22,12 +22,12 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
 
   /** Computes the hash of a byte array. */
   public static Hash of(byte[] contents) {
-    return new Hash(Bytes.of(digest().digest(contents)));
+    return new Hash(Bytes.of(newDigest().digest(contents)));
   }
 
   /** Returns a new SHA-256 digest for incremental hashing. OpenSSL is used if it is available. */
-  public static MessageDigest digest() {
-    MessageDigest fast = NativeSha256.make();
+  public static MessageDigest newDigest() {
+    MessageDigest fast = NativeSha256.tryCreate();
     if (fast != null) {
       return fast;
     }

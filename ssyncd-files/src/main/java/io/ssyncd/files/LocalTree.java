@@ -19,19 +19,19 @@ public interface LocalTree extends AutoCloseable {
    * set's {@code settle} time, or because of the periodic schedule. Never blocks, and is cheap to
    * call.
    */
-  boolean isDue();
+  boolean isScanDue();
 
   /**
    * Returns the milliseconds until a scan may be due, unless the {@link #onChange} listener fires
    * earlier. Never blocks.
    */
-  long dueInMs();
+  long millisUntilScanDue();
 
   /**
    * Sets a listener that another thread calls soon after a file changes. It is called at most a few
    * times per second.
    */
-  void onChange(Runnable news);
+  void onChange(Runnable listener);
 
   /**
    * Returns whether the kernel reports file changes. If not, the inotify watch limit was reached,
@@ -43,22 +43,22 @@ public interface LocalTree extends AutoCloseable {
    * Returns how often file change events were lost because the kernel's or the JVM's event queue
    * overflowed.
    */
-  long overflows();
+  long watchOverflowCount();
 
   /**
    * Returns whether the last scan may be published: nothing has changed for the set's {@code
-   * settle} time, or the files that still change are {@link #withheld}. A scan may be due before
-   * this is true.
+   * settle} time, or the files that still change are {@link #withheldPaths}. A scan may be due
+   * before this is true.
    */
   boolean isSettled();
 
   /** Returns the paths that the last scan left out. Never blocks; any thread may call it. */
-  default List<Withheld> withheld() {
+  default List<WithheldPath> withheldPaths() {
     return List.of();
   }
 
   /** Returns the paths that the last {@link #collect(Manifest, boolean)} left out. */
-  default List<Withheld> omitted() {
+  default List<WithheldPath> omittedPaths() {
     return List.of();
   }
 
@@ -97,24 +97,25 @@ public interface LocalTree extends AutoCloseable {
    * Returns the manifest of the live version, and stores again those of its contents that the live
    * directory still has.
    */
-  Manifest keepLive() throws IOException, RefusedException;
+  Manifest storeLiveVersion() throws IOException, RefusedException;
 
   /**
    * Writes a version to a staging directory, and runs the check command as if it were at the live
    * path.
    *
-   * @param done repeatedly receives the number of entries written so far
+   * @param progress repeatedly receives the number of entries written so far
    */
-  void stage(long version, Manifest next, IntConsumer done) throws IOException, RefusedException;
+  void stage(long version, Manifest next, IntConsumer progress)
+      throws IOException, RefusedException;
 
   /** Stages and checks a version without reporting progress. */
   default void stage(long version, Manifest next) throws IOException, RefusedException {
-    stage(version, next, done -> {});
+    stage(version, next, progress -> {});
   }
 
   /**
    * Installs a staged version in the live directory. Replaced content that is in no version is
-   * preserved first, and listed by {@link #displaced}.
+   * preserved first, and listed by {@link #displacedEdits}.
    *
    * @param cause decides whether local edits that do not conflict stay in place. They never stay in
    *     a directory that has held no version, or that has lost most of its files
@@ -122,13 +123,13 @@ public interface LocalTree extends AutoCloseable {
    *     that its files must be preserved too
    * @return whether something was preserved
    */
-  boolean switchTo(long version, Manifest next, Displaced.Cause cause, boolean preserveBase)
+  boolean switchTo(long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException;
 
   /**
    * Saves the changes of a rolled-back version as conflict copies from the stored contents, and
-   * lists them in {@link #displaced}. Changes that the directory still has, or that are already
-   * listed, are skipped.
+   * lists them in {@link #displacedEdits}. Changes that the directory still has, or that are
+   * already listed, are skipped.
    *
    * @param before the version on which {@code rolledBack} was based
    */
@@ -136,27 +137,27 @@ public interface LocalTree extends AutoCloseable {
 
   /** Merges a staged version into the live directory. */
   default boolean switchTo(long version, Manifest next) throws IOException {
-    return switchTo(version, next, Displaced.Cause.CONFLICT, /* preserveBase= */ false);
+    return switchTo(version, next, DisplacedEdit.Cause.CONFLICT, /* preserveBase= */ false);
   }
 
   /**
-   * Tries to complete an interrupted installation of a version. If that fails, {@link #live} stays
-   * 0.
+   * Tries to complete an interrupted installation of a version. If that fails, {@link #liveVersion}
+   * stays 0.
    *
    * @return the last version that the directory held completely, or 0 for none
    */
-  long resume() throws IOException;
+  long resumeInterruptedSwitch() throws IOException;
 
   /**
    * Records the current contents of files that are still being edited in the {@link EditHistory}.
    */
-  void observe() throws IOException, RefusedException;
+  void recordEditHistory() throws IOException, RefusedException;
 
   /**
    * Returns the conflict copies and undone changes that have been neither published nor dismissed,
    * oldest first.
    */
-  List<Displaced> displaced() throws IOException;
+  List<DisplacedEdit> displacedEdits() throws IOException;
 
   /**
    * Deletes the conflict copies whose content a proven version has at the same path. A version that
@@ -168,8 +169,8 @@ public interface LocalTree extends AutoCloseable {
   boolean releaseCopiesIn(long version, Manifest proven) throws IOException;
 
   /**
-   * Clears the list that {@link #displaced} returns. The conflict copies stay on disk, and may be
-   * pruned from now on.
+   * Clears the list that {@link #displacedEdits} returns. The conflict copies stay on disk, and may
+   * be pruned from now on.
    */
   void dismiss() throws IOException;
 
@@ -177,7 +178,7 @@ public interface LocalTree extends AutoCloseable {
    * Records that the files that this member published from its live directory have become the given
    * version. Edits made since then are kept.
    */
-  void acknowledge(long version, Manifest ours) throws IOException;
+  void markPublished(long version, Manifest ours) throws IOException;
 
   /** Discards a staged version. */
   void unstage(long version) throws IOException;
@@ -194,14 +195,14 @@ public interface LocalTree extends AutoCloseable {
    * Returns the number of the installed version. It is 0 if there is none, or if an installation
    * was interrupted.
    */
-  long live();
+  long liveVersion();
 
   /**
    * Returns the directories of conflict copies, newest first. There is one for each version that
    * overwrote local edits. The oldest are pruned beyond the number of retained versions, unless
-   * they hold a copy that {@link #displaced} lists.
+   * they hold a copy that {@link #displacedEdits} lists.
    */
-  List<Path> aside();
+  List<Path> conflictDirectories();
 
   /**
    * Stops watching the directory. An unfinished installation is completed the next time the tree is

@@ -23,14 +23,14 @@ public record Manifest(List<TreeEntry> entries) {
   }
 
   /** Creates a manifest from entries in any order. The paths must be unique. */
-  public static Manifest of(Collection<TreeEntry> some) {
-    List<TreeEntry> ordered = new ArrayList<>(some);
-    ordered.sort((one, other) -> order(one.path(), other.path()));
+  public static Manifest of(Collection<TreeEntry> unordered) {
+    List<TreeEntry> ordered = new ArrayList<>(unordered);
+    ordered.sort((one, other) -> comparePaths(one.path(), other.path()));
     return new Manifest(ordered);
   }
 
   /** Compares paths by code point, which gives the same order as comparing their UTF-8 bytes. */
-  static int order(String one, String other) {
+  static int comparePaths(String one, String other) {
     int common = Math.min(one.length(), other.length());
     for (int at = 0; at < common; at++) {
       if (one.charAt(at) != other.charAt(at)) {
@@ -41,7 +41,7 @@ public record Manifest(List<TreeEntry> entries) {
   }
 
   /** Returns the distinct content hashes of the files, in path order. */
-  public Set<Hash> contents() {
+  public Set<Hash> contentHashes() {
     Set<Hash> all = new LinkedHashSet<>();
     for (TreeEntry entry : entries) {
       if (entry.hash() != null) {

@@ -29,7 +29,7 @@ import java.util.function.ToLongFunction;
  */
 public final class ManifestCodec {
   /** The maximum total number of files, links and directories in a manifest. */
-  public static final int MAX_ENTRIES = TreeRules.MOST_FILES + TreeRules.MOST_DIRECTORIES;
+  public static final int MAX_ENTRIES = TreeRules.MAX_FILES + TreeRules.MAX_DIRECTORIES;
 
   /** An upper bound on the size of an encoded manifest. */
   public static final int MAX_BYTES = 32 * 1024 * 1024;
@@ -49,7 +49,7 @@ public final class ManifestCodec {
    * if these hashes match.
    */
   public static Hash digest(Manifest manifest) {
-    MessageDigest digest = Hash.digest();
+    MessageDigest digest = Hash.newDigest();
     write(manifest, entry -> 0, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
     return new Hash(Bytes.of(digest.digest()));
   }
@@ -104,9 +104,9 @@ public final class ManifestCodec {
     List<TreeEntry> entries = new ArrayList<>();
     Map<String, String> names =
         new HashMap<>(); // Deduplicates owner and group names, because thousands of files share a
-                         // few of them.
+    // few of them.
     for (int i = 0; i < count; i++) {
-      entries.add(entry(in, names));
+      entries.add(readEntry(in, names));
     }
     if (in.available() > 0) {
       throw new IOException(
@@ -120,7 +120,8 @@ public final class ManifestCodec {
     return new Manifest(entries);
   }
 
-  private static TreeEntry entry(DataInputStream in, Map<String, String> names) throws IOException {
+  private static TreeEntry readEntry(DataInputStream in, Map<String, String> names)
+      throws IOException {
     int code = in.readUnsignedByte();
     if (code < 1 || code > TreeEntry.Type.values().length) {
       throw new IOException("the file list has an entry of unknown type " + code);

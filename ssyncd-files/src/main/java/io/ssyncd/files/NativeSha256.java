@@ -48,7 +48,7 @@ final class NativeSha256 extends MessageDigest {
   }
 
   /** Returns a new digest, or null if OpenSSL is not available. */
-  static @Nullable MessageDigest make() {
+  static @Nullable MessageDigest tryCreate() {
     return CRYPTO == null ? null : new NativeSha256(CRYPTO);
   }
 
@@ -59,7 +59,7 @@ final class NativeSha256 extends MessageDigest {
 
   @Override
   protected void engineReset() {
-    done(crypto.SHA256_Init(context));
+    checkResult(crypto.SHA256_Init(context));
   }
 
   @Override
@@ -70,19 +70,19 @@ final class NativeSha256 extends MessageDigest {
   @Override
   protected void engineUpdate(byte[] input, int offset, int length) {
     if (length > 0) {
-      done(crypto.SHA256_Update(context, ByteBuffer.wrap(input, offset, length), length));
+      checkResult(crypto.SHA256_Update(context, ByteBuffer.wrap(input, offset, length), length));
     }
   }
 
   @Override
   protected byte[] engineDigest() {
     byte[] digest = new byte[Hash.LENGTH];
-    done(crypto.SHA256_Final(digest, context));
+    checkResult(crypto.SHA256_Final(digest, context));
     engineReset();
     return digest;
   }
 
-  private static void done(int result) {
+  private static void checkResult(int result) {
     if (result != 1) {
       throw new IllegalStateException("OpenSSL failed to compute a SHA-256 hash");
     }

@@ -38,7 +38,7 @@ public record TreeEntry(
   }
 
   /** Returns whether both entries are equal apart from their modification time. */
-  public boolean matches(@Nullable TreeEntry other) {
+  public boolean equalsIgnoringTime(@Nullable TreeEntry other) {
     return other != null
         && path.equals(other.path)
         && type == other.type

@@ -16,31 +16,31 @@ public final class TreeRules {
   /**
    * The name of ssyncd's private subdirectory in a file set's directory. It is never replicated.
    */
-  public static final String OWN = ".ssyncd";
+  public static final String METADATA_DIRECTORY = ".ssyncd";
 
   /** The maximum number of files and links in a file set. */
-  public static final int MOST_FILES = 10_000;
+  public static final int MAX_FILES = 10_000;
 
-  public static final int MOST_DIRECTORIES = 1_000;
-  public static final long MOST_BYTES = 100L * 1024 * 1024;
-  public static final long MOST_FILE_BYTES = 16L * 1024 * 1024;
-  public static final int MOST_LEVELS = 32;
+  public static final int MAX_DIRECTORIES = 1_000;
+  public static final long MAX_TOTAL_BYTES = 100L * 1024 * 1024;
+  public static final long MAX_FILE_BYTES = 16L * 1024 * 1024;
+  public static final int MAX_DEPTH = 32;
 
   /** The maximum length of a path or a link target, in UTF-8 bytes. */
-  public static final int MOST_PATH_BYTES = 1_024;
+  public static final int MAX_PATH_BYTES = 1_024;
 
   private static final long MIB = 1024 * 1024;
   private static final String USE_A_DATASET =
       "Exclude files that need no replication, or use a dataset (docs/guides/datasets.md)";
 
-  private static final int MOST_NAME_BYTES = 255;
+  private static final int MAX_NAME_BYTES = 255;
   private static final int PERMISSIONS = 0777;
 
   private TreeRules() {}
 
   /**
    * Validates a file list. Whether links escape the directory is checked separately by {@link
-   * #leadsOut}.
+   * #linkEscapesRoot}.
    *
    * @throws RefusedException for the first entry that violates a rule
    */
@@ -52,8 +52,8 @@ public final class TreeRules {
     for (TreeEntry entry : entries) {
       String path = entry.path();
       checkPath(path);
-      unless(Manifest.order(before, path) < 0, path, "is out of order in the file list");
-      unless(directories.contains(parent(path)), path, "has no parent directory in the file list");
+      require(Manifest.comparePaths(before, path) < 0, path, "is out of order in the file list");
+      require(directories.contains(parent(path)), path, "has no parent directory in the file list");
       before = path;
       checkEntry(entry);
       if (entry.type() == Type.DIRECTORY) {
@@ -73,14 +73,14 @@ public final class TreeRules {
    */
   public static void checkTotals(String path, int files, int directories, long bytes)
       throws RefusedException {
-    if (files > MOST_FILES) {
-      throw tooLarge(String.format(Locale.ROOT, "%,d files", MOST_FILES), path);
+    if (files > MAX_FILES) {
+      throw tooLarge(String.format(Locale.ROOT, "%,d files", MAX_FILES), path);
     }
-    if (directories > MOST_DIRECTORIES) {
-      throw tooLarge(String.format(Locale.ROOT, "%,d directories", MOST_DIRECTORIES), path);
+    if (directories > MAX_DIRECTORIES) {
+      throw tooLarge(String.format(Locale.ROOT, "%,d directories", MAX_DIRECTORIES), path);
     }
-    if (bytes > MOST_BYTES) {
-      throw tooLarge(MOST_BYTES / MIB + " MiB", path);
+    if (bytes > MAX_TOTAL_BYTES) {
+      throw tooLarge(MAX_TOTAL_BYTES / MIB + " MiB", path);
     }
   }
 
@@ -97,54 +97,56 @@ public final class TreeRules {
 
   /** Checks that a path is relative, printable, within the limits, and free of reserved names. */
   public static void checkPath(String path) throws RefusedException {
-    if (isLonger(path, MOST_PATH_BYTES)) {
+    if (exceedsUtf8Length(path, MAX_PATH_BYTES)) {
       throw new RefusedException(
           Reason.BOUND,
           path.substring(0, 60)
               + "... exceeds the path length limit of "
-              + MOST_PATH_BYTES
+              + MAX_PATH_BYTES
               + " bytes");
     }
-    unless(isText(path), path, "is empty or contains a control character");
+    require(isPrintable(path), path, "is empty or contains a control character");
     String[] parts = path.split("/", -1);
-    if (parts.length > MOST_LEVELS) {
+    if (parts.length > MAX_DEPTH) {
       throw new RefusedException(
-          Reason.BOUND, path + " exceeds the limit of " + MOST_LEVELS + " directory levels");
+          Reason.BOUND, path + " exceeds the limit of " + MAX_DEPTH + " directory levels");
     }
     for (String part : parts) {
-      unless(
+      require(
           !part.isEmpty() && !part.equals(".") && !part.equals(".."),
           path,
           "must be a relative path without empty, . or .. components");
-      unless(!part.equals(OWN), path, "uses a name that is reserved for ssyncd");
+      require(!part.equals(METADATA_DIRECTORY), path, "uses a name that is reserved for ssyncd");
     }
   }
 
   private static void checkEntry(TreeEntry entry) throws RefusedException {
     String path = entry.path();
     boolean file = entry.type() == Type.FILE;
-    unless(
+    require(
         (entry.mode() & ~PERMISSIONS) == 0,
         path,
         "has mode bits other than read, write and execute");
-    unless(
-        isName(entry.owner()) && isName(entry.group()), path, "has an invalid owner or group name");
-    unless(
+    require(
+        isValidAccountName(entry.owner()) && isValidAccountName(entry.group()),
+        path,
+        "has an invalid owner or group name");
+    require(
         file == (entry.hash() != null),
         path,
         "must have a content hash if and only if it is a regular file");
-    unless(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
+    require(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
     String target = entry.target();
-    unless(
+    require(
         (entry.type() == Type.LINK) == (target != null),
         path,
         "must have a link target if and only if it is a symbolic link");
-    unless(
-        target == null || isText(target),
+    require(
+        target == null || isPrintable(target),
         path,
         "has a link target that is empty or contains a control character");
     checkSize(path, entry.size());
-    if (target != null && isLonger(target, MOST_PATH_BYTES)) {
+    if (target != null && exceedsUtf8Length(target, MAX_PATH_BYTES)) {
       throw new RefusedException(
           Reason.BOUND, path + " is a symbolic link whose target is too long");
     }
@@ -152,12 +154,12 @@ public final class TreeRules {
 
   /** Checks one file against the file size limit. */
   public static void checkSize(String path, long size) throws RefusedException {
-    if (size > MOST_FILE_BYTES) {
+    if (size > MAX_FILE_BYTES) {
       throw new RefusedException(
           Reason.BOUND,
           path
               + " exceeds the limit of "
-              + MOST_FILE_BYTES / MIB
+              + MAX_FILE_BYTES / MIB
               + " MiB for a file. "
               + USE_A_DATASET);
     }
@@ -171,7 +173,7 @@ public final class TreeRules {
   public static void checkLinks(List<TreeEntry> entries, String root) throws RefusedException {
     for (TreeEntry entry : entries) {
       String target = entry.target();
-      if (target != null && leadsOut(root, entry.path(), target)) {
+      if (target != null && linkEscapesRoot(root, entry.path(), target)) {
         throw new RefusedException(
             Reason.UNSAFE,
             entry.path()
@@ -189,7 +191,7 @@ public final class TreeRules {
    * @param root the absolute path of the file set's directory, with which absolute targets must
    *     start
    */
-  public static boolean leadsOut(String root, String link, String target) {
+  public static boolean linkEscapesRoot(String root, String link, String target) {
     String rest = target;
     int up = link.split("/", -1).length - 1;
     if (target.startsWith("/")) {
@@ -218,11 +220,11 @@ public final class TreeRules {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
   }
 
-  private static boolean isName(String name) {
-    return isText(name) && !isLonger(name, MOST_NAME_BYTES);
+  private static boolean isValidAccountName(String name) {
+    return isPrintable(name) && !exceedsUtf8Length(name, MAX_NAME_BYTES);
   }
 
-  private static boolean isText(String text) {
+  private static boolean isPrintable(String text) {
     for (int at = 0; at < text.length(); at++) {
       if (Character.isISOControl(text.charAt(at))) {
         return false;
@@ -235,12 +237,12 @@ public final class TreeRules {
    * Returns whether the text's UTF-8 encoding exceeds the limit. Short text is not encoded, because
    * a char takes at most three bytes.
    */
-  private static boolean isLonger(String text, int mostBytes) {
-    return 3 * text.length() > mostBytes && Bytes.utf8(text).length() > mostBytes;
+  private static boolean exceedsUtf8Length(String text, int maxBytes) {
+    return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;
   }
 
-  private static void unless(boolean good, String path, String text) throws RefusedException {
-    if (!good) {
+  private static void require(boolean condition, String path, String text) throws RefusedException {
+    if (!condition) {
       throw new RefusedException(Reason.UNSAFE, printable(path) + " " + text);
     }
   }

@@ -53,7 +53,7 @@ public final class UndoneChanges {
     if (before == null || before.type() != wanted.type()) {
       // For a new path, different content is already saved with its mode in a conflict copy.
       // Removed group and other bits are not reported, because the merge removes them deliberately.
-      return Merge.sameContent(wanted, now)
+      return ThreeWayMerge.sameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }
     return (lostBits & (before.mode() ^ wanted.mode())) != 0

@@ -12,8 +12,8 @@ class HashTest {
   private static final long SEED = 19;
 
   @Test
-  void opensslsHashesAreThoseOfTheJdk() throws Exception {
-    MessageDigest ours = NativeSha256.make();
+  void opensslHashesMatchJdkHashes() throws Exception {
+    MessageDigest ours = NativeSha256.tryCreate();
     assumeTrue(ours != null, "OpenSSL is installed");
     MessageDigest jdks = MessageDigest.getInstance("SHA-256");
     Random random = new Random(SEED);
@@ -33,7 +33,7 @@ class HashTest {
   }
 
   @Test
-  void itIsWhatSha256sumPrints() {
+  void formatsHashLikeSha256sum() {
     assertThat(Hash.of(new byte[0]))
         .hasToString("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
   }

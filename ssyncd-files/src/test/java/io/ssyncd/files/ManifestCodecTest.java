@@ -26,14 +26,14 @@ class ManifestCodecTest {
               new TreeEntry("now", Type.LINK, 0777, "root", "root", 0, 0, null, "a.cfg")));
 
   @Test
-  void whatIsReadIsWhatWasWritten() throws IOException {
+  void roundTripsManifest() throws IOException {
     assertThat(ManifestCodec.decode(ManifestCodec.encode(TREE))).isEqualTo(TREE);
     assertThat(ManifestCodec.decode(ManifestCodec.encode(Manifest.EMPTY)))
         .isEqualTo(Manifest.EMPTY);
   }
 
   @Test
-  void treesAreEqualWhateverTheirTimes() {
+  void digestIgnoresModificationTimes() {
     Manifest touched = new Manifest(List.of(file("a.cfg", 7)));
     assertThat(ManifestCodec.digest(touched))
         .isEqualTo(ManifestCodec.digest(new Manifest(List.of(file("a.cfg", 8)))))
@@ -44,7 +44,7 @@ class ManifestCodecTest {
 
   /** Java's own order has what is beyond U+FFFF before U+E000. */
   @Test
-  void pathsAreOrderedAsTheirBytes() throws IOException {
+  void sortsPathsByUtf8Bytes() throws IOException {
     List<String> paths = List.of("a", "a.cfg", "ä", "\uFB01", "😀", "😁");
     Manifest tree = Manifest.of(Set.copyOf(paths).stream().map(path -> file(path, 0)).toList());
     assertThat(tree.byPath().keySet()).containsExactlyElementsOf(paths);
@@ -53,7 +53,7 @@ class ManifestCodecTest {
   }
 
   @Test
-  void damageIsRefusedWhereverItIs() {
+  void rejectsTruncatedOrOverlongManifest() {
     byte[] good = ManifestCodec.encode(TREE);
     for (int length = 0; length < good.length; length++) {
       byte[] cut = Arrays.copyOf(good, length);
@@ -64,7 +64,7 @@ class ManifestCodecTest {
   }
 
   @Test
-  void pathsThatLeadOutAreRefused() {
+  void rejectsUnsafePaths() {
     for (String path : List.of("../x", "/etc/x", "a//b", "", ".ssyncd/x", "a/..")) {
       byte[] bytes = ManifestCodec.encode(new Manifest(List.of(file(path, 0))));
       assertThatIOException().as(path).isThrownBy(() -> ManifestCodec.decode(bytes));

@@ -38,7 +38,7 @@ class TreeRulesTest {
     return new TreeEntry(path, type, mode, "root", "haproxy", 1_000, size, hash, target);
   }
 
-  private static void refuses(Reason reason, TreeEntry... entries) {
+  private static void assertRefused(Reason reason, TreeEntry... entries) {
     assertThatThrownBy(() -> TreeRules.check(List.of(entries)))
         .isInstanceOfSatisfying(
             RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason));
@@ -59,7 +59,7 @@ class TreeRulesTest {
   }
 
   @Test
-  void aTreeIsTheSameAfterItsJourney_inTheOrderOfItsBytes() throws Exception {
+  void roundTripsManifestSortedByUtf8Bytes() throws Exception {
     Manifest manifest = good();
     assertThat(manifest.entries())
         .extracting(TreeEntry::path)
@@ -92,44 +92,45 @@ class TreeRulesTest {
         "a\nb",
         "a\0b"
       })
-  void aPathThatIsNone(String path) {
-    refuses(Reason.UNSAFE, directory("a"), file(path));
-    refuses(Reason.UNSAFE, file(path));
+  void rejectsInvalidPath(String path) {
+    assertRefused(Reason.UNSAFE, directory("a"), file(path));
+    assertRefused(Reason.UNSAFE, file(path));
   }
 
   @Test
-  void anEntryThatContradictsItself() {
-    refuses(Reason.UNSAFE, entry("a", Type.FILE, 04755, 5, HASH, null));
-    refuses(Reason.UNSAFE, entry("a", Type.FILE, 02755, 5, HASH, null));
-    refuses(Reason.UNSAFE, entry("a", Type.FILE, 0640, -1, HASH, null));
-    refuses(Reason.UNSAFE, link("a", ""));
-    refuses(Reason.UNSAFE, file("b"), file("a"));
-    refuses(Reason.UNSAFE, file("a"), file("a"));
-    refuses(Reason.UNSAFE, file("a"), file("a/b"));
-    refuses(Reason.UNSAFE, link("a", "b"), file("a/b"));
-    refuses(Reason.UNSAFE, file("no/directory"));
+  void rejectsUnsafeOrInconsistentEntries() {
+    assertRefused(Reason.UNSAFE, entry("a", Type.FILE, 04755, 5, HASH, null));
+    assertRefused(Reason.UNSAFE, entry("a", Type.FILE, 02755, 5, HASH, null));
+    assertRefused(Reason.UNSAFE, entry("a", Type.FILE, 0640, -1, HASH, null));
+    assertRefused(Reason.UNSAFE, link("a", ""));
+    assertRefused(Reason.UNSAFE, file("b"), file("a"));
+    assertRefused(Reason.UNSAFE, file("a"), file("a"));
+    assertRefused(Reason.UNSAFE, file("a"), file("a/b"));
+    assertRefused(Reason.UNSAFE, link("a", "b"), file("a/b"));
+    assertRefused(Reason.UNSAFE, file("no/directory"));
   }
 
   @Test
-  void moreThanASetMayHold() {
-    refuses(Reason.BOUND, entry("a", Type.FILE, 0640, TreeRules.MOST_FILE_BYTES + 1, HASH, null));
-    refuses(Reason.BOUND, file("a".repeat(TreeRules.MOST_PATH_BYTES + 1)));
-    refuses(Reason.BOUND, files(TreeRules.MOST_FILES + 1, 1));
-    refuses(Reason.BOUND, files(7, TreeRules.MOST_FILE_BYTES));
+  void rejectsTreesBeyondFileSetLimits() {
+    assertRefused(
+        Reason.BOUND, entry("a", Type.FILE, 0640, TreeRules.MAX_FILE_BYTES + 1, HASH, null));
+    assertRefused(Reason.BOUND, file("a".repeat(TreeRules.MAX_PATH_BYTES + 1)));
+    assertRefused(Reason.BOUND, files(TreeRules.MAX_FILES + 1, 1));
+    assertRefused(Reason.BOUND, files(7, TreeRules.MAX_FILE_BYTES));
     List<TreeEntry> deep = new ArrayList<>(List.of(directory("d")));
-    for (int i = 0; i < TreeRules.MOST_LEVELS; i++) {
+    for (int i = 0; i < TreeRules.MAX_DEPTH; i++) {
       deep.add(directory(deep.get(i).path() + "/d"));
     }
-    refuses(Reason.BOUND, deep.toArray(TreeEntry[]::new));
+    assertRefused(Reason.BOUND, deep.toArray(TreeEntry[]::new));
   }
 
   @Test
   void aRefusalGivesAReadableLimitAndPointsToDatasets() {
-    assertThatThrownBy(() -> TreeRules.check(List.of(files(TreeRules.MOST_FILES + 1, 1))))
+    assertThatThrownBy(() -> TreeRules.check(List.of(files(TreeRules.MAX_FILES + 1, 1))))
         .hasMessageContainingAll("10,000 files", "docs/guides/datasets.md", "stopped at 010000");
-    assertThatThrownBy(() -> TreeRules.check(List.of(files(7, TreeRules.MOST_FILE_BYTES))))
+    assertThatThrownBy(() -> TreeRules.check(List.of(files(7, TreeRules.MAX_FILE_BYTES))))
         .hasMessageContainingAll("100 MiB", "docs/guides/datasets.md", "stopped at 000006");
-    assertThatThrownBy(() -> TreeRules.checkSize("video", TreeRules.MOST_FILE_BYTES + 1))
+    assertThatThrownBy(() -> TreeRules.checkSize("video", TreeRules.MAX_FILE_BYTES + 1))
         .hasMessageContainingAll("video", "16 MiB", "docs/guides/datasets.md");
   }
 
@@ -154,13 +155,13 @@ class TreeRulesTest {
     "a, /etc/haproxy2/b, true",
     "a, /etc/shadow, true"
   })
-  void whereLinksLead(String link, String target, boolean out) {
-    assertThat(TreeRules.leadsOut("/etc/haproxy", link, target)).isEqualTo(out);
+  void detectsSymlinksThatEscapeTheRoot(String link, String target, boolean out) {
+    assertThat(TreeRules.linkEscapesRoot("/etc/haproxy", link, target)).isEqualTo(out);
   }
 
   /** Whatever comes is a manifest that keeps to the rules, or an error that callers expect. */
   @Test
-  void damagedBytesDoNoHarm() {
+  void corruptManifestDecodesValidlyOrThrowsIoException() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     byte[] whole = ManifestCodec.encode(good());

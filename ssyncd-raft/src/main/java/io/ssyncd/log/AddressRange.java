@@ -46,15 +46,15 @@ public record AddressRange(InetAddress network, int prefix) {
    * Returns whether the range contains the address. An IPv6 range never contains an IPv4 address.
    */
   public boolean contains(InetAddress address) {
-    byte[] mine = network.getAddress();
-    byte[] other = address.getAddress();
-    if (mine.length != other.length) {
+    byte[] networkBytes = network.getAddress();
+    byte[] addressBytes = address.getAddress();
+    if (networkBytes.length != addressBytes.length) {
       return false;
     }
-    for (int i = 0; i < mine.length; i++) {
+    for (int i = 0; i < networkBytes.length; i++) {
       int bits = Math.max(0, Math.min(Byte.SIZE, prefix - i * Byte.SIZE));
       int mask = 0xff00 >> bits & 0xff;
-      if (((mine[i] ^ other[i]) & mask) != 0) {
+      if (((networkBytes[i] ^ addressBytes[i]) & mask) != 0) {
         return false;
       }
     }

@@ -18,18 +18,18 @@ import java.util.UUID;
  * {@link #clear}.
  */
 public final class BatchBuilder {
-  private static final int FIRST_BYTES = 4 * 1024;
+  private static final int INITIAL_BUFFER_BYTES = 4 * 1024;
 
   private final int maxBytes;
   private final int maxMutations;
-  private final Map<Kind, Map<String, Integer>> positions = new EnumMap<>(Kind.class);
+  private final Map<Kind, Map<String, Integer>> scopeIndexes = new EnumMap<>(Kind.class);
 
   /** The codes of the record kinds in this batch that older releases cannot decode. */
   private final SortedSet<Integer> forms = new TreeSet<>();
 
   private int scopeCount;
   private ByteBuffer scopes = ByteBuffer.allocate(256);
-  private ByteBuffer mutations = ByteBuffer.allocate(FIRST_BYTES);
+  private ByteBuffer mutations = ByteBuffer.allocate(INITIAL_BUFFER_BYTES);
   private int count;
 
   /** Creates a builder with the maximum entry size and mutation count of {@link EntryCodec}. */
@@ -70,9 +70,9 @@ public final class BatchBuilder {
     }
     Kind kind = kindOf(mutation);
     String name = nameOf(mutation);
-    Map<String, Integer> known = positions.computeIfAbsent(kind, unused -> new HashMap<>());
+    Map<String, Integer> known = scopeIndexes.computeIfAbsent(kind, unused -> new HashMap<>());
     Integer scope = known.get(name);
-    byte[] newName = scope == null ? EntryCodec.utf8(new Scope(kind, name).name()) : NONE;
+    byte[] newName = scope == null ? EntryCodec.encodeUtf8(new Scope(kind, name).name()) : NONE;
     int scopeBytes = scope == null ? 2 + newName.length : 0;
     int mutationBytes = 1 + 2 + bodySize(mutation);
     boolean newForm = !kind.isReadByAll() && !forms.contains(kind.code());
@@ -89,10 +89,10 @@ public final class BatchBuilder {
       if (newForm) {
         forms.add(kind.code());
       }
-      scopes = withRoom(scopes, scopeBytes);
+      scopes = ensureCapacity(scopes, scopeBytes);
       scopes.put((byte) kind.code()).put((byte) newName.length).put(newName);
     }
-    mutations = withRoom(mutations, mutationBytes);
+    mutations = ensureCapacity(mutations, mutationBytes);
     write(mutation, scope, mutations);
     count++;
     return true;
@@ -116,14 +116,14 @@ public final class BatchBuilder {
    */
   public int size() {
     return EntryCodec.MAX_BATCH_HEADER
-        + EntryCodec.formBytes(forms.size())
+        + EntryCodec.formListSize(forms.size())
         + scopes.position()
         + mutations.position();
   }
 
   /** Removes all mutations, so that the builder can be reused. */
   public void clear() {
-    positions.values().forEach(Map::clear);
+    scopeIndexes.values().forEach(Map::clear);
     forms.clear();
     scopeCount = 0;
     scopes.clear();
@@ -141,8 +141,8 @@ public final class BatchBuilder {
    * @param sequence the batch's consecutive number within the epoch, starting at 1
    */
   public byte[] encode(String ingester, long epoch, long sequence) {
-    byte[] name = EntryCodec.memberName(ingester);
-    return begin(EntryCodec.BATCH, EntryCodec.batchHeader(name))
+    byte[] name = EntryCodec.encodeMemberName(ingester);
+    return allocateEntry(EntryCodec.BATCH, EntryCodec.batchHeaderSize(name))
         .put((byte) name.length)
         .put(name)
         .putLong(epoch)
@@ -162,7 +162,7 @@ public final class BatchBuilder {
    * @param number the part's consecutive number, starting at 1
    */
   public byte[] encodePart(UUID request, int number) {
-    return begin(EntryCodec.RESTORE, EntryCodec.PART_HEADER)
+    return allocateEntry(EntryCodec.RESTORE, EntryCodec.PART_HEADER)
         .putLong(request.getMostSignificantBits())
         .putLong(request.getLeastSignificantBits())
         .put((byte) EntryCodec.RESTORE_PART)
@@ -182,13 +182,13 @@ public final class BatchBuilder {
    * @param last whether this is the final entry of the purge
    */
   public byte[] encodePurge(int padding, boolean last) {
-    int length = EntryCodec.PURGE_HEADER + EntryCodec.formBytes(forms.size());
+    int length = EntryCodec.PURGE_HEADER + EntryCodec.formListSize(forms.size());
     length += scopes.position() + mutations.position() + padding;
     if (padding < 0 || length > EntryCodec.MAX_ENTRY_BYTES) {
       throw new IllegalArgumentException(
           "a log entry that purges records cannot be padded to " + length + " bytes");
     }
-    return begin(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
+    return allocateEntry(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
         .put((byte) (last ? 1 : 0))
         .putShort((short) scopeCount)
         .putShort((short) count)
@@ -202,10 +202,10 @@ public final class BatchBuilder {
    * Allocates a buffer for the complete log entry, and writes the leading fields up to and
    * including the entry type.
    */
-  private ByteBuffer begin(int type, int header) {
+  private ByteBuffer allocateEntry(int type, int header) {
     // Subtract the version and type bytes, because the codec adds them to the length itself.
     int length = header - 2 + scopes.position() + mutations.position();
-    return EntryCodec.begin(forms, type, length);
+    return EntryCodec.allocateEntry(forms, type, length);
   }
 
   private static void write(Mutation mutation, int scope, ByteBuffer to) {
@@ -251,7 +251,7 @@ public final class BatchBuilder {
         : ((Mutation.Delete) mutation).key();
   }
 
-  private static ByteBuffer withRoom(ByteBuffer buffer, int bytes) {
+  private static ByteBuffer ensureCapacity(ByteBuffer buffer, int bytes) {
     if (buffer.remaining() >= bytes) {
       return buffer;
     }

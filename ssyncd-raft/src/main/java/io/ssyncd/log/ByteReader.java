@@ -13,63 +13,63 @@ import java.util.UUID;
  * the slice before any memory is allocated.
  */
 final class ByteReader {
-  private static final VarHandle SHORT = view(short[].class);
-  private static final VarHandle INT = view(int[].class);
-  private static final VarHandle LONG = view(long[].class);
+  private static final VarHandle SHORT = bigEndianView(short[].class);
+  private static final VarHandle INT = bigEndianView(int[].class);
+  private static final VarHandle LONG = bigEndianView(long[].class);
 
   private final byte[] from;
   private final int start;
   private final int end;
-  private int at;
+  private int position;
 
   ByteReader(byte[] from, int offset, int length) {
     this.from = from;
     this.start = offset;
-    this.at = offset;
+    this.position = offset;
     this.end = offset + length;
   }
 
-  private static VarHandle view(Class<?> type) {
+  private static VarHandle bigEndianView(Class<?> type) {
     return MethodHandles.byteArrayViewVarHandle(type, ByteOrder.BIG_ENDIAN);
   }
 
   /** Returns the number of bytes read so far. */
   int offset() {
-    return at - start;
+    return position - start;
   }
 
   /** Returns the number of unread bytes. */
-  int left() {
-    return end - at;
+  int remaining() {
+    return end - position;
   }
 
-  int u8(String what) throws MalformedEntryException {
-    return from[take(1, what)] & 0xFF;
+  int readU8(String description) throws MalformedEntryException {
+    return from[advance(1, description)] & 0xFF;
   }
 
-  int u16(String what) throws MalformedEntryException {
-    return (short) SHORT.get(from, take(2, what)) & 0xFFFF;
+  int readU16(String description) throws MalformedEntryException {
+    return (short) SHORT.get(from, advance(2, description)) & 0xFFFF;
   }
 
-  long u32(String what) throws MalformedEntryException {
-    return (int) INT.get(from, take(4, what)) & 0xFFFF_FFFFL;
+  long readU32(String description) throws MalformedEntryException {
+    return (int) INT.get(from, advance(4, description)) & 0xFFFF_FFFFL;
   }
 
-  long i64(String what) throws MalformedEntryException {
-    return (long) LONG.get(from, take(8, what));
+  long readI64(String description) throws MalformedEntryException {
+    return (long) LONG.get(from, advance(8, description));
   }
 
-  UUID uuid(String what) throws MalformedEntryException {
-    long high = i64(what);
-    return new UUID(high, i64(what));
+  UUID readUuid(String description) throws MalformedEntryException {
+    long high = readI64(description);
+    return new UUID(high, readI64(description));
   }
 
-  Bytes bytes(int length, String what) throws MalformedEntryException {
-    return Bytes.of(from, take(length, what), length);
+  Bytes readBytes(int length, String description) throws MalformedEntryException {
+    return Bytes.of(from, advance(length, description), length);
   }
 
-  long[] longs(int count, String what) throws MalformedEntryException {
-    int first = take(count * Long.BYTES, what);
+  long[] readLongs(int count, String description) throws MalformedEntryException {
+    int first = advance(count * Long.BYTES, description);
     long[] longs = new long[count];
     for (int i = 0; i < count; i++) {
       longs[i] = (long) LONG.get(from, first + i * Long.BYTES);
@@ -78,53 +78,53 @@ final class ByteReader {
   }
 
   /** Reads a string with a one-byte length prefix, and rejects invalid UTF-8. */
-  String text(String what) throws MalformedEntryException {
-    int length = u8(what);
-    int first = take(length, what);
+  String readString(String description) throws MalformedEntryException {
+    int length = readU8(description);
+    int first = advance(length, description);
     String text = new String(from, first, length, StandardCharsets.UTF_8);
     if (text.indexOf('\uFFFD') >= 0
         && !Arrays.equals(
-            text.getBytes(StandardCharsets.UTF_8), Arrays.copyOfRange(from, first, at))) {
-      at = first;
-      throw malformed("the field \"" + what + "\" is not valid UTF-8");
+            text.getBytes(StandardCharsets.UTF_8), Arrays.copyOfRange(from, first, position))) {
+      position = first;
+      throw malformedException("the field \"" + description + "\" is not valid UTF-8");
     }
     return text;
   }
 
   /** Consumes {@code length} bytes, and throws if any of them is not zero. */
-  void zeros(int length, String what) throws MalformedEntryException {
-    int first = take(length, what);
+  void requireZeros(int length, String description) throws MalformedEntryException {
+    int first = advance(length, description);
     for (int i = first; i < first + length; i++) {
       if (from[i] != 0) {
-        throw malformed("the field \"" + what + "\" must be zero");
+        throw malformedException("the field \"" + description + "\" must be zero");
       }
     }
   }
 
   /** Throws if any unread bytes remain. */
-  void end() throws MalformedEntryException {
-    if (at < end) {
-      throw malformed("the data has " + (end - at) + " unexpected trailing bytes");
+  void requireEnd() throws MalformedEntryException {
+    if (position < end) {
+      throw malformedException("the data has " + (end - position) + " unexpected trailing bytes");
     }
   }
 
-  MalformedEntryException malformed(String what) {
-    return new MalformedEntryException(offset(), what);
+  MalformedEntryException malformedException(String description) {
+    return new MalformedEntryException(offset(), description);
   }
 
-  private int take(int length, String what) throws MalformedEntryException {
-    if (length > end - at) {
-      throw malformed(
+  private int advance(int length, String description) throws MalformedEntryException {
+    if (length > end - position) {
+      throw malformedException(
           "the field \""
-              + what
+              + description
               + "\" needs "
               + length
               + " bytes, but only "
-              + (end - at)
+              + (end - position)
               + " remain");
     }
-    int first = at;
-    at += length;
+    int first = position;
+    position += length;
     return first;
   }
 }

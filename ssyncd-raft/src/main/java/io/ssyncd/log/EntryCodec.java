@@ -147,11 +147,11 @@ public final class EntryCodec {
     if (entry instanceof Entry.Batch batch) {
       return encode(batch);
     } else if (entry instanceof Entry.Open open) {
-      byte[] name = memberName(open.ingester());
-      ByteBuffer to = begin(OPEN, 1 + name.length + 16);
+      byte[] name = encodeMemberName(open.ingester());
+      ByteBuffer to = allocateEntry(OPEN, 1 + name.length + 16);
       return putUuid(putName(to, name), open.request()).array();
     } else if (entry instanceof Entry.Mark mark) {
-      return putUuid(begin(MARK, 16), mark.request()).array();
+      return putUuid(allocateEntry(MARK, 16), mark.request()).array();
     } else if (entry instanceof Entry.Restore restore) {
       return encode(restore);
     } else if (entry instanceof Entry.Purge purge) {
@@ -162,7 +162,7 @@ public final class EntryCodec {
         throw new IllegalArgumentException(
             "a state machine's log entry of " + length + " bytes exceeds the size limit");
       }
-      ByteBuffer to = begin(Set.of(service.service()), SERVICE, length);
+      ByteBuffer to = allocateEntry(Set.of(service.service()), SERVICE, length);
       service.content().writeTo(to);
       return to.array();
     }
@@ -232,7 +232,7 @@ public final class EntryCodec {
       }
       return builder.encodePart(restore.request(), part.number());
     }
-    ByteBuffer to = putUuid(begin(RESTORE, 16 + 1 + restSize(step)), restore.request());
+    ByteBuffer to = putUuid(allocateEntry(RESTORE, 16 + 1 + stepBodySize(step)), restore.request());
     if (step instanceof Entry.RestoreStep.Begin begin) {
       to.put((byte) RESTORE_BEGIN).putLong(begin.savedAtMs());
     } else if (step instanceof Entry.RestoreStep.End end) {
@@ -243,7 +243,7 @@ public final class EntryCodec {
     return to.array();
   }
 
-  private static int restSize(Entry.RestoreStep step) {
+  private static int stepBodySize(Entry.RestoreStep step) {
     if (step instanceof Entry.RestoreStep.Begin) {
       return 8;
     }
@@ -262,9 +262,9 @@ public final class EntryCodec {
                 + scope
                 + ", which holds records of a different kind");
       }
-      byte[] name = scope == null ? new byte[0] : utf8(scope.name());
+      byte[] name = scope == null ? new byte[0] : encodeUtf8(scope.name());
       int length = 16 + 3 + (scope == null ? 0 : 1 + name.length);
-      ByteBuffer to = begin(forms(clear.kind()), COMMAND, length);
+      ByteBuffer to = allocateEntry(forms(clear.kind()), COMMAND, length);
       putUuid(to, command.request()).put((byte) CLEAR).put((byte) clear.kind().code());
       return scope == null ? to.put((byte) 0).array() : putName(to.put((byte) 1), name).array();
     } else if (operation instanceof Entry.Operation.StartFeed start) {
@@ -274,22 +274,22 @@ public final class EntryCodec {
   }
 
   private static byte[] encode(UUID request, int operation, Feed feed) {
-    byte[] name = utf8(feed.name());
-    ByteBuffer to = begin(forms(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
+    byte[] name = encodeUtf8(feed.name());
+    ByteBuffer to = allocateEntry(forms(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
     putUuid(to, request);
     return putName(to.put((byte) operation).put((byte) feed.kind().code()), name).array();
   }
 
-  private static ByteBuffer begin(int type, int length) {
-    return begin(Set.of(), type, length);
+  private static ByteBuffer allocateEntry(int type, int length) {
+    return allocateEntry(Set.of(), type, length);
   }
 
   /**
    * Allocates an entry's buffer and writes the header up to the entry type, leaving {@code length}
    * bytes for the body.
    */
-  static ByteBuffer begin(Set<Integer> forms, int type, int length) {
-    ByteBuffer to = ByteBuffer.allocate(2 + formBytes(forms.size()) + length);
+  static ByteBuffer allocateEntry(Set<Integer> forms, int type, int length) {
+    ByteBuffer to = ByteBuffer.allocate(2 + formListSize(forms.size()) + length);
     if (forms.isEmpty()) {
       to.put((byte) VERSION);
     } else {
@@ -300,7 +300,7 @@ public final class EntryCodec {
   }
 
   /** Returns the number of header bytes needed to list the given number of format extensions. */
-  static int formBytes(int forms) {
+  static int formListSize(int forms) {
     return forms == 0 ? 0 : 1 + forms;
   }
 
@@ -316,12 +316,12 @@ public final class EntryCodec {
     return to.put((byte) name.length).put(name);
   }
 
-  static int batchHeader(byte[] ingester) {
+  static int batchHeaderSize(byte[] ingester) {
     return MAX_BATCH_HEADER - MAX_MEMBER_BYTES + ingester.length;
   }
 
-  static byte[] memberName(String name) {
-    byte[] bytes = utf8(name);
+  static byte[] encodeMemberName(String name) {
+    byte[] bytes = encodeUtf8(name);
     if (bytes.length == 0 || bytes.length > MAX_MEMBER_BYTES) {
       throw new IllegalArgumentException(
           "a member name must have 1 to " + MAX_MEMBER_BYTES + " bytes, but has " + bytes.length);
@@ -330,7 +330,7 @@ public final class EntryCodec {
   }
 
   /** Encodes a name as UTF-8, and rejects a name that would not decode to the same string. */
-  static byte[] utf8(String name) {
+  static byte[] encodeUtf8(String name) {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (!new String(bytes, StandardCharsets.UTF_8).equals(name)) {
       throw new IllegalArgumentException(

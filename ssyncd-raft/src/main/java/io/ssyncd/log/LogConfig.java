@@ -134,8 +134,8 @@ public record LogConfig(
   }
 
   /** Returns a copy that lets a second member join automatically (pair mode). */
-  public LogConfig withPairing(Pairing how) {
-    return with(tls, allow, Optional.of(how), key);
+  public LogConfig withPairing(Pairing pairingConfig) {
+    return with(tls, allow, Optional.of(pairingConfig), key);
   }
 
   /** Returns a copy in which members authenticate each other with the given shared key. */
@@ -146,7 +146,7 @@ public record LogConfig(
   private LogConfig with(
       Optional<TlsFiles> files,
       List<AddressRange> ranges,
-      Optional<Pairing> how,
+      Optional<Pairing> pairingConfig,
       Optional<SharedKey> shared) {
     return new LogConfig(
         member,
@@ -158,7 +158,7 @@ public record LogConfig(
         durability,
         files,
         ranges,
-        how,
+        pairingConfig,
         shared);
   }
 

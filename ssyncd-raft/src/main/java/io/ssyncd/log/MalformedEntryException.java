@@ -14,16 +14,17 @@ public final class MalformedEntryException extends Exception {
    * Creates an exception for an error at a byte offset.
    *
    * @param offset the offset at which the error was detected
-   * @param what a description of the error; it must not contain session keys, which may be secret
+   * @param problem a description of the error; it must not contain session keys, which may be
+   *     secret
    */
-  public MalformedEntryException(int offset, String what) {
-    super(what + " (at byte " + offset + ")");
+  public MalformedEntryException(int offset, String problem) {
+    super(problem + " (at byte " + offset + ")");
     this.offset = offset;
   }
 
   /** Creates an exception for a decoded value that the value's constructor rejected. */
-  MalformedEntryException(int offset, IllegalArgumentException refusal) {
-    super(refusal.getMessage() + " (before byte " + offset + ")", refusal);
+  MalformedEntryException(int offset, IllegalArgumentException cause) {
+    super(cause.getMessage() + " (before byte " + offset + ")", cause);
     this.offset = offset;
   }
 

@@ -13,19 +13,19 @@ import java.util.OptionalLong;
 public final class MinuteRation {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
-  private final int most;
-  private boolean begun;
-  private long beganNanos;
-  private int said;
-  private long unsaid;
+  private final int maxPerMinute;
+  private boolean windowStarted;
+  private long windowStartNanos;
+  private int loggedCount;
+  private long suppressedCount;
 
   /**
    * Creates a rate limiter for log messages.
    *
-   * @param most the maximum number of messages per minute
+   * @param maxPerMinute the maximum number of messages per minute
    */
-  public MinuteRation(int most) {
-    this.most = most;
+  public MinuteRation(int maxPerMinute) {
+    this.maxPerMinute = maxPerMinute;
   }
 
   /**
@@ -36,18 +36,18 @@ public final class MinuteRation {
    *     since the last logged one
    */
   public synchronized OptionalLong toSay(long nowNanos) {
-    if (!begun || nowNanos - beganNanos >= MINUTE.toNanos()) {
-      begun = true;
-      beganNanos = nowNanos;
-      said = 0;
+    if (!windowStarted || nowNanos - windowStartNanos >= MINUTE.toNanos()) {
+      windowStarted = true;
+      windowStartNanos = nowNanos;
+      loggedCount = 0;
     }
-    if (said >= most) {
-      unsaid++;
+    if (loggedCount >= maxPerMinute) {
+      suppressedCount++;
       return OptionalLong.empty();
     }
-    said++;
-    long before = unsaid;
-    unsaid = 0;
+    loggedCount++;
+    long before = suppressedCount;
+    suppressedCount = 0;
     return OptionalLong.of(before);
   }
 }

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class OwnFiles {
-  private static final int OTHERS = 0077;
-  private static final int STICKY = 01000;
+  private static final int GROUP_AND_OTHER_BITS = 0077;
+  private static final int STICKY_BIT = 01000;
   private static final Logger log = LoggerFactory.getLogger(OwnFiles.class);
 
   private OwnFiles() {}
@@ -34,10 +34,10 @@ public final class OwnFiles {
   public static void makeDirectory(Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent != null && !Files.isDirectory(parent)) {
-      Files.createDirectories(parent, with("rwxr-xr-x"));
+      Files.createDirectories(parent, permissionsAttribute("rwxr-xr-x"));
     }
     if (!Files.isDirectory(directory)) {
-      Files.createDirectories(directory, with("rwx------"));
+      Files.createDirectories(directory, permissionsAttribute("rwx------"));
     }
   }
 
@@ -49,7 +49,7 @@ public final class OwnFiles {
             StandardOpenOption.CREATE,
             StandardOpenOption.TRUNCATE_EXISTING,
             StandardOpenOption.WRITE),
-        with("rw-------"));
+        permissionsAttribute("rw-------"));
   }
 
   /** Replaces a file's content with UTF-8 text. A newly created file has mode 0600. */
@@ -59,7 +59,7 @@ public final class OwnFiles {
     }
   }
 
-  private static FileAttribute<?> with(String mode) {
+  private static FileAttribute<?> permissionsAttribute(String mode) {
     return PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode));
   }
 
@@ -72,7 +72,7 @@ public final class OwnFiles {
   public static void close(Path directory) {
     try {
       int mode = mode(directory);
-      if ((mode & OTHERS) != 0 && isShared(directory)) {
+      if ((mode & GROUP_AND_OTHER_BITS) != 0 && isShared(directory)) {
         log.warn(
             "Other users can access {} (mode {}). ssyncd leaves the mode unchanged because the"
                 + " directory also holds other files. Give ssyncd a directory of its own.",
@@ -80,7 +80,7 @@ public final class OwnFiles {
             Integer.toOctalString(mode));
         return;
       }
-      if (narrow(directory)) {
+      if (restrictToOwner(directory)) {
         log.warn(
             "Other users could access {} (mode {}). ssyncd has removed their permissions.",
             directory,
@@ -96,7 +96,7 @@ public final class OwnFiles {
           directory,
           e.toString());
     }
-    for (File file : files(directory)) {
+    for (File file : listFiles(directory)) {
       if (file.isFile()) {
         closeOne(file.toPath());
       }
@@ -109,7 +109,7 @@ public final class OwnFiles {
    */
   public static void closeOne(Path file) {
     try {
-      boolean unused = !Files.isSymbolicLink(file) && Files.exists(file) && narrow(file);
+      boolean unused = !Files.isSymbolicLink(file) && Files.exists(file) && restrictToOwner(file);
     } catch (IOException e) {
       log.debug("Cannot remove other users' permissions from {}.", file, e);
     }
@@ -121,19 +121,19 @@ public final class OwnFiles {
    */
   private static boolean isShared(Path directory) throws IOException {
     Object owner = Files.getAttribute(directory, "unix:uid");
-    boolean shared = (mode(directory) & STICKY) != 0;
-    for (File file : files(directory)) {
+    boolean shared = (mode(directory) & STICKY_BIT) != 0;
+    for (File file : listFiles(directory)) {
       Path each = file.toPath();
       if (!Files.isSymbolicLink(each)) {
-        Object its = Files.getAttribute(each, "unix:uid");
-        boolean used = !file.isFile() && (mode(each) & OTHERS) != 0;
-        shared |= used || !its.equals(owner) && !its.equals(0);
+        Object fileOwner = Files.getAttribute(each, "unix:uid");
+        boolean used = !file.isFile() && (mode(each) & GROUP_AND_OTHER_BITS) != 0;
+        shared |= used || !fileOwner.equals(owner) && !fileOwner.equals(0);
       }
     }
     return shared;
   }
 
-  private static File[] files(Path directory) {
+  private static File[] listFiles(Path directory) {
     File[] files = directory.toFile().listFiles();
     return files == null ? new File[0] : files;
   }
@@ -143,12 +143,12 @@ public final class OwnFiles {
   }
 
   /** Removes group and other permissions, and returns whether the file had any. */
-  private static boolean narrow(Path file) throws IOException {
+  private static boolean restrictToOwner(Path file) throws IOException {
     int mode = mode(file);
-    if ((mode & OTHERS) == 0) {
+    if ((mode & GROUP_AND_OTHER_BITS) == 0) {
       return false;
     }
-    Path unused = Files.setAttribute(file, "unix:mode", mode & ~OTHERS);
+    Path unused = Files.setAttribute(file, "unix:mode", mode & ~GROUP_AND_OTHER_BITS);
     return true;
   }
 }

@@ -52,7 +52,9 @@ public final class RecordCodec {
 
   /** Returns the number of bytes that {@link #writeKey} appends for the key. */
   public static int keySize(SessionKey key) {
-    return key instanceof HttpKey http ? 4 + 4 + 1 + http.key().length() : 1 + name(key).length();
+    return key instanceof HttpKey http
+        ? 4 + 4 + 1 + http.key().length()
+        : 1 + keyBytes(key).length();
   }
 
   /** Returns the encoded key, which is also the prefix of the encoded record. */
@@ -76,7 +78,7 @@ public final class RecordCodec {
     writeKey(record.key(), to);
     if (record instanceof HttpSession session) {
       to.putInt((int) session.backend());
-      writeShort(session.address(), to);
+      writeLengthPrefixed(session.address(), to);
       to.putLong(session.lastAccessMs());
     } else if (record instanceof OpaqueRecord opaque) {
       to.putLong(opaque.usedMs());
@@ -101,9 +103,9 @@ public final class RecordCodec {
     if (key instanceof HttpKey http) {
       to.putInt((int) http.listener());
       to.putInt((int) http.service());
-      writeShort(http.key(), to);
+      writeLengthPrefixed(http.key(), to);
     } else {
-      writeShort(name(key), to);
+      writeLengthPrefixed(keyBytes(key), to);
     }
   }
 
@@ -111,7 +113,7 @@ public final class RecordCodec {
    * Returns the raw bytes of a key that is not a Pound key, such as the IP address of an xt_recent
    * entry.
    */
-  private static Bytes name(SessionKey key) {
+  private static Bytes keyBytes(SessionKey key) {
     return key instanceof OpaqueKey opaque ? opaque.key() : ((RecentKey) key).address();
   }
 
@@ -126,7 +128,7 @@ public final class RecordCodec {
       throws MalformedEntryException {
     ByteReader reader = new ByteReader(from, offset, length);
     SessionRecord record = read(scope, reader, interner);
-    reader.end();
+    reader.requireEnd();
     return record;
   }
 
@@ -134,27 +136,29 @@ public final class RecordCodec {
       throws MalformedEntryException {
     if (scope.kind() == Kind.HTTP) {
       HttpKey key = readHttpKey(scope, from);
-      long backend = from.u32("backend");
-      Bytes address = from.bytes(from.u8("length of the address"), "address");
+      long backend = from.readU32("backend");
+      Bytes address = from.readBytes(from.readU8("length of the address"), "address");
       Bytes shared = interner == null ? address : interner.address(address);
-      return new HttpSession(key, backend, shared, from.i64("time of last access"));
+      return new HttpSession(key, backend, shared, from.readI64("time of last access"));
     }
     if (scope.kind() != Kind.RECENT) {
       OpaqueKey key = readOpaqueKey(scope, from);
-      long usedMs = from.i64("time of last use");
-      int length = from.u16("length of the value");
+      long usedMs = from.readI64("time of last use");
+      int length = from.readU16("length of the value");
       if (length > OpaqueRecord.MAX_VALUE_BYTES) {
-        throw from.malformed("the record's value has an invalid length of " + length + " bytes");
+        throw from.malformedException(
+            "the record's value has an invalid length of " + length + " bytes");
       }
-      return new OpaqueRecord(key, usedMs, from.bytes(length, "value"));
+      return new OpaqueRecord(key, usedMs, from.readBytes(length, "value"));
     }
     RecentKey key = readRecentKey(scope, from);
-    int ttl = from.u8("ttl");
-    int stamps = from.u16("number of stamps");
+    int ttl = from.readU8("ttl");
+    int stamps = from.readU16("number of stamps");
     if (stamps == 0 || stamps > RecentEntry.MAX_STAMPS) {
-      throw from.malformed("the xt_recent entry has an invalid number of timestamps: " + stamps);
+      throw from.malformedException(
+          "the xt_recent entry has an invalid number of timestamps: " + stamps);
     }
-    return new RecentEntry(key, ttl, from.longs(stamps, "stamps"));
+    return new RecentEntry(key, ttl, from.readLongs(stamps, "stamps"));
   }
 
   static SessionKey readKey(Scope scope, ByteReader from) throws MalformedEntryException {
@@ -167,33 +171,33 @@ public final class RecordCodec {
 
   private static OpaqueKey readOpaqueKey(Scope scope, ByteReader from)
       throws MalformedEntryException {
-    int length = from.u8("length of the key");
+    int length = from.readU8("length of the key");
     if (length == 0) {
-      throw from.malformed("the record's key is empty");
+      throw from.malformedException("the record's key is empty");
     }
-    return new OpaqueKey(scope, from.bytes(length, "key"));
+    return new OpaqueKey(scope, from.readBytes(length, "key"));
   }
 
   private static HttpKey readHttpKey(Scope scope, ByteReader from) throws MalformedEntryException {
-    long listener = from.u32("listener");
-    long service = from.u32("service");
-    int length = from.u8("length of the key");
+    long listener = from.readU32("listener");
+    long service = from.readU32("service");
+    int length = from.readU8("length of the key");
     if (length == 0) {
-      throw from.malformed("the record's key is empty");
+      throw from.malformedException("the record's key is empty");
     }
-    return new HttpKey(scope.name(), listener, service, from.bytes(length, "key"));
+    return new HttpKey(scope.name(), listener, service, from.readBytes(length, "key"));
   }
 
   private static RecentKey readRecentKey(Scope scope, ByteReader from)
       throws MalformedEntryException {
-    int length = from.u8("length of the address");
+    int length = from.readU8("length of the address");
     if (length != 4 && length != 16) {
-      throw from.malformed("the IP address has " + length + " bytes instead of 4 or 16");
+      throw from.malformedException("the IP address has " + length + " bytes instead of 4 or 16");
     }
-    return new RecentKey(scope.name(), from.bytes(length, "address"));
+    return new RecentKey(scope.name(), from.readBytes(length, "address"));
   }
 
-  private static void writeShort(Bytes bytes, ByteBuffer to) {
+  private static void writeLengthPrefixed(Bytes bytes, ByteBuffer to) {
     to.put((byte) bytes.length());
     bytes.writeTo(to);
   }

@@ -9,11 +9,11 @@ import java.time.Duration;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class RepeatedFailure {
-  private static final Duration EVERY = Duration.ofMinutes(1);
+  private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
 
-  private boolean said;
-  private long saidNanos;
-  private long since;
+  private boolean hasLogged;
+  private long lastLoggedNanos;
+  private long failuresSinceLogged;
 
   /** Creates a throttle with no recorded failures. */
   public RepeatedFailure() {}
@@ -26,14 +26,14 @@ public final class RepeatedFailure {
    *     logged one, including this one
    */
   public synchronized long toSay(long nowNanos) {
-    since++;
-    if (said && nowNanos - saidNanos < EVERY.toNanos()) {
+    failuresSinceLogged++;
+    if (hasLogged && nowNanos - lastLoggedNanos < LOG_INTERVAL.toNanos()) {
       return 0;
     }
-    said = true;
-    saidNanos = nowNanos;
-    long count = since;
-    since = 0;
+    hasLogged = true;
+    lastLoggedNanos = nowNanos;
+    long count = failuresSinceLogged;
+    failuresSinceLogged = 0;
     return count;
   }
 }

@@ -186,27 +186,27 @@ public interface ReplicatedLog extends AutoCloseable {
    * Sets the ranking of successors for automatic leadership transfers, which happen when the leader
    * is closed, is removed or runs out of disk space. Witnesses always rank last.
    *
-   * @param merit orders the preferred member as the greater one; runs on the log's threads and must
-   *     not block
+   * @param ranking orders the preferred member as the greater one; runs on the log's threads and
+   *     must not block
    */
-  void preferHeirs(Comparator<LogMember> merit);
+  void preferHeirs(Comparator<LogMember> ranking);
 
   /**
    * Sends a request directly to another member. The request bypasses the Raft log and needs no
    * quorum.
    *
    * @param member the other member's name
-   * @param question the request, at most {@link #MAX_TALK_BYTES}
+   * @param request the request, at most {@link #MAX_TALK_BYTES}
    * @return the response; fails with {@link LogUnavailableException} if the member times out,
    *     rejects the request, or runs a release without this feature
    */
-  CompletableFuture<byte[]> ask(String member, byte[] question);
+  CompletableFuture<byte[]> ask(String member, byte[] request);
 
   /**
    * Registers the handler for requests that other members send with {@link #ask}. Requests are
    * rejected until a handler is registered.
    */
-  void answer(Questions by);
+  void answer(Questions handler);
 
   /** The maximum size of a request or response of {@link #ask}. */
   int MAX_TALK_BYTES = 256 * 1024;
@@ -220,11 +220,11 @@ public interface ReplicatedLog extends AutoCloseable {
      * Handles one request from another member.
      *
      * @param from the requesting member's name
-     * @param question the request, which the handler may retain
+     * @param request the request, which the handler may retain
      * @return the response, at most {@link #MAX_TALK_BYTES}; a failure is sent to the requester as
      *     text
      */
-    CompletableFuture<byte[]> answer(String from, byte[] question);
+    CompletableFuture<byte[]> answer(String from, byte[] request);
   }
 
   /**

@@ -33,7 +33,7 @@ public final class SharedKey {
   public static final int PROOF_BYTES = 32;
 
   private static final String ALGORITHM = "HmacSHA256";
-  private static final Set<PosixFilePermission> OWNERS =
+  private static final Set<PosixFilePermission> OWNER_PERMISSIONS =
       Set.of(
           PosixFilePermission.OWNER_READ,
           PosixFilePermission.OWNER_WRITE,
@@ -102,7 +102,7 @@ public final class SharedKey {
               + owner
               + "; it must belong to root or to the user that runs ssyncd");
     }
-    if (!OWNERS.containsAll(Files.getPosixFilePermissions(file))) {
+    if (!OWNER_PERMISSIONS.containsAll(Files.getPosixFilePermissions(file))) {
       throw new IOException(
           "other users can access the key file " + file + "; run `chmod 600 " + file + "`");
     }
@@ -111,15 +111,15 @@ public final class SharedKey {
   /**
    * Computes an HMAC-SHA256 that proves possession of the key.
    *
-   * @param about the data to authenticate; each part is prefixed with its length, so that the
+   * @param parts the data to authenticate; each part is prefixed with its length, so that the
    *     boundaries between parts are unambiguous
    * @return {@value #PROOF_BYTES} bytes
    */
-  public byte[] proof(byte[]... about) {
+  public byte[] proof(byte[]... parts) {
     try {
       Mac mac = Mac.getInstance(ALGORITHM);
       mac.init(key);
-      for (byte[] part : about) {
+      for (byte[] part : parts) {
         mac.update((byte) (part.length >> 8));
         mac.update((byte) part.length);
         mac.update(part);

@@ -9,7 +9,7 @@ public final class UnsupportedEntryException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   /** Creates an exception from a description of the unknown version or type. */
-  public UnsupportedEntryException(String what) {
-    super(what + "; a newer release wrote the entry, so upgrade this member");
+  public UnsupportedEntryException(String problem) {
+    super(problem + "; a newer release wrote the entry, so upgrade this member");
   }
 }

@@ -29,17 +29,17 @@ public interface ClusterLink {
   /**
    * Sends a request to the same service on another member. No quorum is needed.
    *
-   * @param question the request, which must be smaller than {@link
+   * @param request the request, which must be smaller than {@link
    *     io.ssyncd.log.ReplicatedLog#MAX_TALK_BYTES}
    * @return the response, as from {@link io.ssyncd.log.ReplicatedLog#ask}
    */
-  CompletableFuture<byte[]> ask(String member, Bytes question);
+  CompletableFuture<byte[]> ask(String member, Bytes request);
 
   /**
    * Publishes a status message to the same service on the other members. They receive the latest
    * message within about half a second.
    */
-  void publish(Bytes notice);
+  void publish(Bytes statusMessage);
 
   /**
    * Returns the latest status message that this service published on each other member, by member

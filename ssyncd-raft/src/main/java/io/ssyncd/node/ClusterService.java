@@ -75,7 +75,7 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
    * Called before a leadership transfer on the member that received the {@link SyncNode#transfer}
    * call. A failed stage cancels the transfer.
    */
-  default CompletionStage<Void> beforeTransfer(String heir) {
+  default CompletionStage<Void> beforeTransfer(String successor) {
     return CompletableFuture.completedFuture(null);
   }
 
@@ -83,7 +83,7 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
    * Called once the successor has become the leader. The leadership transfer completes when the
    * returned stage does.
    */
-  default CompletionStage<Void> afterTransfer(String heir) {
+  default CompletionStage<Void> afterTransfer(String successor) {
     return CompletableFuture.completedFuture(null);
   }
 }

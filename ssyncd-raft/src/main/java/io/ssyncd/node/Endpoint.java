@@ -79,11 +79,11 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * Called once after this endpoint is opened, to identify its tables that have migrated to another
    * record kind.
    *
-   * @param elsewhere tests whether another local endpoint {@linkplain #takesIn imports} a table of
-   *     this endpoint on promotion, so that its records do not count as missing here. The predicate
-   *     may be called at any time and never blocks
+   * @param importedElsewhere tests whether another local endpoint {@linkplain #takesIn imports} a
+   *     table of this endpoint on promotion, so that its records do not count as missing here. The
+   *     predicate may be called at any time and never blocks
    */
-  default void takenInElsewhere(Predicate<Scope> elsewhere) {}
+  default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
   /** Returns whether a record's key is a secret that must not be displayed. Never blocks. */
   default boolean isSecret(SessionKey key) {
@@ -150,7 +150,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * Receives the leader's {@link #maintenance} state, to apply it during the next write. Never
    * blocks.
    */
-  default void learnMaintenance(Bytes leaders) {}
+  default void learnMaintenance(Bytes leaderState) {}
 
   /**
    * Returns the state of this endpoint's bounded queues, for {@code status} and metrics. Never

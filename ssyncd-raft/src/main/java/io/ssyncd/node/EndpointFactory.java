@@ -66,7 +66,7 @@ public interface EndpointFactory {
    * hidden, so no other field may reveal it. Binary bytes are decoded as ISO-8859-1.
    */
   default Fields identityOf(SessionKey key) {
-    return key instanceof OpaqueKey its ? Fields.of("key", its.key().latin1()) : Fields.NONE;
+    return key instanceof OpaqueKey opaque ? Fields.of("key", opaque.key().latin1()) : Fields.NONE;
   }
 
   /**
@@ -74,8 +74,8 @@ public interface EndpointFactory {
    * field, unless the command-line tool has its own formatting for the record kind.
    */
   default Fields valuesOf(SessionRecord record) {
-    return record instanceof OpaqueRecord its
-        ? Fields.of("text", its.value().latin1(), "usedMs", its.usedMs())
+    return record instanceof OpaqueRecord opaque
+        ? Fields.of("text", opaque.value().latin1(), "usedMs", opaque.usedMs())
         : Fields.NONE;
   }
 

@@ -50,9 +50,9 @@ public final class Fields implements Comparable<Fields> {
   }
 
   /** Passes each field's name and value to the action, in order. */
-  public void forEach(BiConsumer<String, @Nullable Object> to) {
+  public void forEach(BiConsumer<String, @Nullable Object> action) {
     for (int i = 0; i < all.length; i += 2) {
-      to.accept(String.valueOf(all[i]), all[i + 1]);
+      action.accept(String.valueOf(all[i]), all[i + 1]);
     }
   }
 

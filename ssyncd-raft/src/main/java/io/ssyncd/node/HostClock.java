@@ -33,14 +33,14 @@ public final class HostClock {
    * A larger backward step is not compensated, because the clock is assumed to have been wrong
    * before the step.
    */
-  static final Duration LARGEST_JUMP = Duration.ofDays(1);
+  static final Duration MAX_CORRECTED_BACKWARD_STEP = Duration.ofDays(1);
 
   /**
    * The maximum time between a wall-clock and a monotonic reading that are treated as simultaneous.
    */
-  private static final Duration APART = Duration.ofMillis(1);
+  private static final Duration MAX_READING_GAP = Duration.ofMillis(1);
 
-  private static final int LOOKS = 5;
+  private static final int MAX_READING_ATTEMPTS = 5;
 
   /**
    * The maximum number of remembered forward clock steps. Beyond it, the oldest step is merged into
@@ -54,8 +54,8 @@ public final class HostClock {
 
   private final LongSupplier wallMillis;
   private final LongSupplier nanos;
-  private long difference;
-  private long deviation;
+  private long wallMinusMonotonicMs;
+  private long netStepsMs;
 
   /** The size of each forward clock step, keyed by its monotonic time. Both are in milliseconds. */
   private final NavigableMap<Long, Long> forwardSteps = new TreeMap<>();
@@ -64,9 +64,9 @@ public final class HostClock {
    * How far each other member's wall clock is ahead of this host's monotonic clock, in
    * milliseconds.
    */
-  private List<Long> peers = List.of();
+  private List<Long> peerClockOffsetsMs = List.of();
 
-  private long error;
+  private long errorMs;
 
   /**
    * Creates a clock with injectable time sources, for tests.
@@ -77,7 +77,7 @@ public final class HostClock {
   public HostClock(LongSupplier wallMillis, LongSupplier nanos) {
     this.wallMillis = wallMillis;
     this.nanos = nanos;
-    this.difference = wallMillis.getAsLong() - steadyMillis();
+    this.wallMinusMonotonicMs = wallMillis.getAsLong() - steadyMillis();
   }
 
   /** Returns the process-wide instance that uses the system clocks. */
@@ -99,14 +99,14 @@ public final class HostClock {
    */
   public synchronized long millis() {
     long wall = wallMillis.getAsLong();
-    long steady = steadyMillis();
-    long now = wall - steady;
-    long jump = now - difference;
-    difference = now;
+    long monotonicMs = steadyMillis();
+    long now = wall - monotonicMs;
+    long jump = now - wallMinusMonotonicMs;
+    wallMinusMonotonicMs = now;
     if (Math.abs(jump) >= LEAST_JUMP.toMillis()) {
-      deviation += jump;
+      netStepsMs += jump;
       if (jump > 0) {
-        recordForwardStep(steady, jump);
+        recordForwardStep(monotonicMs, jump);
       }
       log.warn(
           "This host's clock jumped {} ms {}. Session timestamps may be off by that amount.",
@@ -124,7 +124,7 @@ public final class HostClock {
    */
   public synchronized long clusterMillis() {
     long wall = millis();
-    return wall - error;
+    return wall - errorMs;
   }
 
   /**
@@ -135,7 +135,7 @@ public final class HostClock {
    */
   public synchronized long errorMillis() {
     long unused = millis();
-    return error;
+    return errorMs;
   }
 
   /**
@@ -145,11 +145,11 @@ public final class HostClock {
    */
   public synchronized void setPeerClocks(Collection<Long> aheadOfSteadyMs) {
     long before = errorMillis();
-    peers = List.copyOf(aheadOfSteadyMs);
+    peerClockOffsetsMs = List.copyOf(aheadOfSteadyMs);
     updateError();
-    if (before - error >= LEAST_JUMP.toMillis()) {
+    if (before - errorMs >= LEAST_JUMP.toMillis()) {
       // Cluster time has stepped forward, although this host's clock has not.
-      recordForwardStep(steadyMillis(), before - error);
+      recordForwardStep(steadyMillis(), before - errorMs);
     }
   }
 
@@ -162,22 +162,25 @@ public final class HostClock {
   }
 
   private void updateError() {
-    long measured = peers.isEmpty() ? -steppedBackMs() : difference - medianAheadOfSteadyMs();
+    long measured =
+        peerClockOffsetsMs.isEmpty()
+            ? -steppedBackMs()
+            : wallMinusMonotonicMs - medianClockOffsetMs();
     // The hysteresis keeps jitter of the estimates from shifting timestamps.
     if (Math.abs(measured) < LEAST_JUMP.toMillis() / 2) {
-      error = 0;
-    } else if (Math.abs(measured - error) >= LEAST_JUMP.toMillis()) {
-      error = Math.round(measured / 1000.0) * 1000;
+      errorMs = 0;
+    } else if (Math.abs(measured - errorMs) >= LEAST_JUMP.toMillis()) {
+      errorMs = Math.round(measured / 1000.0) * 1000;
     }
   }
 
-  private long medianAheadOfSteadyMs() {
-    List<Long> clocks = new ArrayList<>(peers);
-    clocks.add(difference);
+  private long medianClockOffsetMs() {
+    List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
+    clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
       // With an even number of clocks, as in a pair, break the tie with this host's clock as it
       // would be without its steps.
-      clocks.add(difference - deviation);
+      clocks.add(wallMinusMonotonicMs - netStepsMs);
     }
     Collections.sort(clocks);
     return clocks.get(clocks.size() / 2);
@@ -185,13 +188,13 @@ public final class HostClock {
 
   /**
    * Returns the wall-clock time minus the monotonic time, in milliseconds. Returns empty if thread
-   * pauses prevented reading both clocks within {@link #APART}.
+   * pauses prevented reading both clocks within {@link #MAX_READING_GAP}.
    */
   public OptionalLong aheadOfSteadyMillis() {
-    for (int i = 0; i < LOOKS; i++) {
+    for (int i = 0; i < MAX_READING_ATTEMPTS; i++) {
       long before = steadyMillis();
       long wall = millis();
-      if (steadyMillis() - before <= APART.toMillis()) {
+      if (steadyMillis() - before <= MAX_READING_GAP.toMillis()) {
         return OptionalLong.of(wall - before);
       }
     }
@@ -243,6 +246,8 @@ public final class HostClock {
   }
 
   private long steppedBackMs() {
-    return deviation < 0 && -deviation <= LARGEST_JUMP.toMillis() ? -deviation : 0;
+    return netStepsMs < 0 && -netStepsMs <= MAX_CORRECTED_BACKWARD_STEP.toMillis()
+        ? -netStepsMs
+        : 0;
   }
 }

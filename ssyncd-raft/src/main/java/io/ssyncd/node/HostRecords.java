@@ -20,7 +20,7 @@ public interface HostRecords {
    * Translates a replicated key into the key that the local proxy or kernel uses. Returns empty if
    * there is no local equivalent.
    */
-  default Optional<SessionKey> here(SessionKey kept) {
+  default Optional<SessionKey> here(SessionKey replicated) {
     return Optional.empty();
   }
 
@@ -28,7 +28,7 @@ public interface HostRecords {
    * Translates a replicated record into its form in the local proxy or kernel. Returns empty if
    * there is no local equivalent.
    */
-  default Optional<SessionRecord> here(SessionRecord kept) {
+  default Optional<SessionRecord> here(SessionRecord replicated) {
     return Optional.empty();
   }
 
@@ -36,7 +36,7 @@ public interface HostRecords {
    * Translates a local key into the replicated key that is used once all members support that
    * format. Returns empty if the key is unknown locally or needs no translation.
    */
-  default Optional<SessionKey> kept(SessionKey here) {
+  default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
   }
 
@@ -44,7 +44,7 @@ public interface HostRecords {
    * Translates a local record into its replicated form. Returns empty if the record is unknown
    * locally or needs no translation.
    */
-  default Optional<SessionRecord> kept(SessionRecord here) {
+  default Optional<SessionRecord> kept(SessionRecord local) {
     return Optional.empty();
   }
 
@@ -52,7 +52,7 @@ public interface HostRecords {
    * Returns display fields for the local group of a record, such as its Pound service. Returns
    * {@link Fields#NONE} if the record has no local equivalent or its kind has no groups.
    */
-  default Fields part(SessionKey kept) {
+  default Fields part(SessionKey replicated) {
     return Fields.NONE;
   }
 
@@ -60,7 +60,7 @@ public interface HostRecords {
    * Returns display fields for the backend to which this host routes the record's client, or {@link
    * Fields#NONE} if there is none.
    */
-  default Fields target(SessionRecord kept) {
+  default Fields target(SessionRecord replicated) {
     return Fields.NONE;
   }
 
@@ -69,9 +69,9 @@ public interface HostRecords {
    * upgrade, a session can temporarily be stored both by position and by label.
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
-    SessionKey here = here(key).orElse(key);
-    for (SessionKey its : List.of(here, kept(here).orElse(here))) {
-      SessionRecord found = its.equals(key) ? null : table.get(its);
+    SessionKey local = here(key).orElse(key);
+    for (SessionKey candidate : List.of(local, kept(local).orElse(local))) {
+      SessionRecord found = candidate.equals(key) ? null : table.get(candidate);
       if (found != null) {
         return found;
       }

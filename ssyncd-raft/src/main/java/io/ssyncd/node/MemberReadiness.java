@@ -74,11 +74,11 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * configured deliberately leave a member ready.
    */
   public Readiness.State state() {
-    return problems().values().stream().reduce(Readiness.READY, Readiness::worse).state();
+    return problems().values().stream().reduce(Readiness.READY, Readiness::worseOf).state();
   }
 
   /** Returns whether an operator has put the member into maintenance mode. */
-  public boolean isOutOfService() {
+  public boolean isInMaintenance() {
     return subjects.containsKey(MAINTENANCE);
   }
 

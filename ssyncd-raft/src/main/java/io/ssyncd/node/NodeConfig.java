@@ -94,9 +94,17 @@ public record NodeConfig(
   }
 
   /** Returns a copy with the given standby sync settings. */
-  public NodeConfig withMaterialise(Materialise which) {
+  public NodeConfig withMaterialise(Materialise standbySync) {
     return new NodeConfig(
-        dataDirectory, log, feeds, promotion, limits, digestEvery, which, clockLimit, warnings);
+        dataDirectory,
+        log,
+        feeds,
+        promotion,
+        limits,
+        digestEvery,
+        standbySync,
+        clockLimit,
+        warnings);
   }
 
   /**

@@ -108,7 +108,7 @@ public record Readiness(
    * than one that the operator configured; otherwise the higher impact is worse. Returns this
    * object in a tie.
    */
-  public Readiness worse(Readiness other) {
+  public Readiness worseOf(Readiness other) {
     if (isProblem() != other.isProblem()) {
       return isProblem() ? this : other;
     }

@@ -45,7 +45,7 @@ public record ScopeReport(
   public static final int MAX_EXAMPLES = 20;
 
   public ScopeReport {
-    reasons = Collections.unmodifiableMap(new EnumMap<>(withAllKeys(reasons)));
+    reasons = Collections.unmodifiableMap(new EnumMap<>(toEnumMap(reasons)));
     examples = List.copyOf(examples);
     planned = List.copyOf(planned);
     notes = List.copyOf(notes);
@@ -87,7 +87,7 @@ public record ScopeReport(
     return missing;
   }
 
-  private static EnumMap<Reason, Long> withAllKeys(Map<Reason, Long> reasons) {
+  private static EnumMap<Reason, Long> toEnumMap(Map<Reason, Long> reasons) {
     EnumMap<Reason, Long> copy = new EnumMap<>(Reason.class);
     copy.putAll(reasons);
     return copy;
@@ -138,7 +138,7 @@ public record ScopeReport(
     /** Counts a record that was missing or different when read back. */
     public Tally mismatched(String example) {
       mismatched++;
-      return example(examples, "", () -> example);
+      return addExample(examples, "", () -> example);
     }
 
     /** Counts a record that was refused. */
@@ -153,14 +153,14 @@ public record ScopeReport(
      */
     public Tally refused(Reason reason, Supplier<String> example) {
       reasons.merge(reason, 1L, Long::sum);
-      return example(examples, reason.word() + ": ", example);
+      return addExample(examples, reason.word() + ": ", example);
     }
 
     /** Counts several records that were refused for the same reason, with one example for all. */
     public Tally refused(Reason reason, long count, String example) {
       if (count > 0) {
         reasons.merge(reason, count, Long::sum);
-        example(examples, reason.word() + ": ", () -> example);
+        addExample(examples, reason.word() + ": ", () -> example);
       }
       return this;
     }
@@ -172,7 +172,7 @@ public record ScopeReport(
      * @param record describes the record; called only until the limit of examples is reached
      */
     public Tally planned(String verb, Supplier<String> record) {
-      return example(planned, verb + " ", record);
+      return addExample(planned, verb + " ", record);
     }
 
     /** Adds a note about data that Pound or the kernel cannot store. */
@@ -191,12 +191,12 @@ public record ScopeReport(
           mismatched,
           extra,
           reasons,
-          all(examples),
-          all(planned),
+          flatten(examples),
+          flatten(planned),
           notes);
     }
 
-    private static List<String> all(Map<String, Set<String>> of) {
+    private static List<String> flatten(Map<String, Set<String>> of) {
       return of.values().stream().flatMap(Set::stream).toList();
     }
 
@@ -204,7 +204,7 @@ public record ScopeReport(
      * Adds an example. Each category has its own limit, so that frequent errors do not crowd out
      * rare ones.
      */
-    private Tally example(Map<String, Set<String>> of, String kind, Supplier<String> text) {
+    private Tally addExample(Map<String, Set<String>> of, String kind, Supplier<String> text) {
       Set<String> same = of.computeIfAbsent(kind, unused -> new LinkedHashSet<>());
       if (same.size() < MAX_EXAMPLES) {
         same.add(kind + text.get());

@@ -20,14 +20,14 @@ import java.util.Set;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Strangers {
-  private static final int KIND = 0170000;
-  private static final int LINK = 0120000;
+  private static final int FILE_TYPE_MASK = 0170000;
+  private static final int SYMLINK_TYPE = 0120000;
   private static final int STICKY = 01000;
   private static final int GROUP_WRITES = 0020;
   private static final int EVERYBODY_WRITES = 0002;
 
-  private final int self;
-  private final Set<Integer> known = new HashSet<>(Set.of(0));
+  private final int daemonUid;
+  private final Set<Integer> trustedUids = new HashSet<>(Set.of(0));
 
   /**
    * Creates a check that trusts root and the daemon's user.
@@ -35,10 +35,10 @@ public final class Strangers {
    * @param owned paths whose owners are trusted as well
    */
   public Strangers(Path... owned) throws IOException {
-    self = (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
-    known.add(self);
+    daemonUid = (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
+    trustedUids.add(daemonUid);
     for (Path path : owned) {
-      known.add((Integer) Files.getAttribute(path, "unix:uid"));
+      trustedUids.add((Integer) Files.getAttribute(path, "unix:uid"));
     }
   }
 
@@ -73,27 +73,40 @@ public final class Strangers {
     }
     List<Way> ways = new ArrayList<>();
     for (Path at : all) {
-      look(at, at.equals(file)).ifPresent(ways::add);
+      checkPath(at, at.equals(file)).ifPresent(ways::add);
     }
     return ways;
   }
 
-  private Optional<Way> look(Path at, boolean last) throws IOException {
-    int mode = (int) of(at, "mode");
+  private Optional<Way> checkPath(Path at, boolean last) throws IOException {
+    int mode = (int) unixAttribute(at, "mode");
     boolean sticky = (mode & STICKY) != 0;
-    int writers = (mode & KIND) == LINK || sticky && !last ? 0 : mode;
+    int writers = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE || sticky && !last ? 0 : mode;
     boolean everybody = (writers & EVERYBODY_WRITES) != 0;
     String text = null;
     if (everybody) {
-      String cure = sticky ? "use a directory that only root can write to" : cure("o-w", at);
-      text = "every user can write to " + at + "; to fix this: " + cure;
-    } else if (!known.contains(of(at, "uid"))) {
-      String cure = (mode & KIND) == LINK ? "rm " : "chown root ";
+      String fixCommand =
+          sticky ? "use a directory that only root can write to" : buildFixCommand("o-w", at);
+      text = "every user can write to " + at + "; to fix this: " + fixCommand;
+    } else if (!trustedUids.contains(unixAttribute(at, "uid"))) {
+      String fixCommand = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE ? "rm " : "chown root ";
       text =
-          "user " + of(at, "owner") + " owns " + at + "; choose another path, or run: " + cure + at;
-    } else if ((writers & GROUP_WRITES) != 0 && hasStrangers(of(at, "gid").toString())) {
+          "user "
+              + unixAttribute(at, "owner")
+              + " owns "
+              + at
+              + "; choose another path, or run: "
+              + fixCommand
+              + at;
+    } else if ((writers & GROUP_WRITES) != 0
+        && hasUntrustedMembers(unixAttribute(at, "gid").toString())) {
       text =
-          "group " + of(at, "group") + " can write to " + at + "; to fix this: " + cure("g-w", at);
+          "group "
+              + unixAttribute(at, "group")
+              + " can write to "
+              + at
+              + "; to fix this: "
+              + buildFixCommand("g-w", at);
     }
     return Optional.ofNullable(text).map(said -> new Way(at, everybody, said));
   }
@@ -102,28 +115,28 @@ public final class Strangers {
    * Returns a shell command that removes the write permission. The command includes a chown if the
    * daemon itself relies on that permission.
    */
-  private String cure(String less, Path at) throws IOException {
+  private String buildFixCommand(String chmodMode, Path at) throws IOException {
     boolean needs = Files.isDirectory(at) && Files.isWritable(at);
-    needs &= self != 0 && !of(at, "uid").equals(self);
+    needs &= daemonUid != 0 && !unixAttribute(at, "uid").equals(daemonUid);
     String owner = needs ? "chown " + System.getProperty("user.name") + " " + at + "; " : "";
-    return owner + "chmod " + less + " " + at;
+    return owner + "chmod " + chmodMode + " " + at;
   }
 
   /**
    * Returns whether a group has an untrusted member. A group that is missing from /etc/group is
    * assumed to have one.
    */
-  private boolean hasStrangers(String gid) throws IOException {
+  private boolean hasUntrustedMembers(String gid) throws IOException {
     Set<String> names =
         new HashSet<>(Set.of("")); // Splitting an empty member list yields the empty string.
-    for (String[] user : table("/etc/passwd")) {
-      if (known.contains(Integer.valueOf(user[2]))) {
+    for (String[] user : readAccountFile("/etc/passwd")) {
+      if (trustedUids.contains(Integer.valueOf(user[2]))) {
         names.add(user[0]);
       } else if (user[3].equals(gid)) {
         return true;
       }
     }
-    for (String[] group : table("/etc/group")) {
+    for (String[] group : readAccountFile("/etc/group")) {
       if (group[2].equals(gid)) {
         return !names.containsAll(Arrays.asList(group[3].split(",", -1)));
       }
@@ -135,7 +148,7 @@ public final class Strangers {
    * Parses /etc/passwd or /etc/group into rows, keeping those with a numeric ID in the third
    * column.
    */
-  private static List<String[]> table(String file) throws IOException {
+  private static List<String[]> readAccountFile(String file) throws IOException {
     if (!Files.exists(Path.of(file))) {
       return List.of();
     }
@@ -150,12 +163,14 @@ public final class Strangers {
    * otherwise.
    */
   public static Optional<String> link(Path file) throws IOException {
-    return !Files.isSymbolicLink(file) || new Strangers().known.contains(of(file, "uid"))
+    return !Files.isSymbolicLink(file)
+            || new Strangers().trustedUids.contains(unixAttribute(file, "uid"))
         ? Optional.empty()
-        : Optional.of("a symbolic link owned by the untrusted user " + of(file, "owner"));
+        : Optional.of(
+            "a symbolic link owned by the untrusted user " + unixAttribute(file, "owner"));
   }
 
-  private static Object of(Path file, String attribute) throws IOException {
+  private static Object unixAttribute(Path file, String attribute) throws IOException {
     return Files.getAttribute(file, "unix:" + attribute, LinkOption.NOFOLLOW_LINKS);
   }
 }

@@ -12,8 +12,8 @@ import io.ssyncd.node.diff.TableDiffs;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.ingest.IngestCounters;
+import io.ssyncd.node.lifecycle.NodeComponents;
 import io.ssyncd.node.lifecycle.NodeLifecycle;
-import io.ssyncd.node.lifecycle.NodeParts;
 import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
@@ -58,7 +58,7 @@ public final class SyncNode implements AutoCloseable {
   private final SessionTable table;
   private final NodeLifecycle lifecycle;
   private final List<NodeChange.Listener> listeners = new CopyOnWriteArrayList<>();
-  private final List<StatusPart> beside = new CopyOnWriteArrayList<>();
+  private final List<StatusPart> statusParts = new CopyOnWriteArrayList<>();
 
   /**
    * Creates a member without starting it.
@@ -110,10 +110,10 @@ public final class SyncNode implements AutoCloseable {
    *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
-    NodeParts.Audience audience = new NodeParts.Audience(listeners, beside);
+    NodeComponents.Observers audience = new NodeComponents.Observers(listeners, statusParts);
     lifecycle.start(
         directory ->
-            new NodeParts(
+            new NodeComponents(
                 config, tuning, raft, table, services, endpoints, host, directory, audience));
   }
 
@@ -127,7 +127,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Adds a component's warnings and queues to this member's status. */
   public void show(StatusPart part) {
-    beside.add(part);
+    statusParts.add(part);
   }
 
   /** Returns the configured cluster name. */
@@ -137,7 +137,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Returns this member's current status. Never blocks. */
   public NodeStatus status() {
-    return running().status.now();
+    return requireStarted().status.currentStatus();
   }
 
   /**
@@ -145,7 +145,7 @@ public final class SyncNode implements AutoCloseable {
    * zero. A stall of many seconds means that the process should be restarted. Never blocks.
    */
   public Duration stalled() {
-    Duration node = running().ticks.stalled();
+    Duration node = requireStarted().ticks.timeSinceLastTick();
     Duration log = raft.stalled();
     return node.compareTo(log) > 0 ? node : log;
   }
@@ -155,7 +155,7 @@ public final class SyncNode implements AutoCloseable {
    * member leads. Never blocks.
    */
   public FollowedSinks followed() {
-    return running().followerWrites.status();
+    return requireStarted().followerWrites.status();
   }
 
   /**
@@ -194,13 +194,13 @@ public final class SyncNode implements AutoCloseable {
    *
    * @param next the new configuration; all other settings keep their startup values
    * @param kinds the factories for local sources and sinks from now on
-   * @param again selects the active feeds to close and reopen
+   * @param shouldReopen selects the active feeds to close and reopen
    */
-  public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> again) {
-    NodeParts now = running();
+  public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
+    NodeComponents currentParts = requireStarted();
     endpoints = List.copyOf(kinds);
     configured = next.feeds();
-    now.exchange(next, endpoints, again);
+    currentParts.reconfigure(next, endpoints, shouldReopen);
   }
 
   /** Registers a listener for every log entry that this member applies from now on. */
@@ -220,7 +220,7 @@ public final class SyncNode implements AutoCloseable {
    * @return the report; the future fails only on an internal error
    */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
-    return running().writes.write(request);
+    return requireStarted().writes.write(request);
   }
 
   /**
@@ -231,7 +231,7 @@ public final class SyncNode implements AutoCloseable {
    *     invalid, or with {@link UnknownFarmException} if it stops or clears an unknown farm.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return running().operatorCommands.execute(operation);
+    return requireStarted().operatorCommands.execute(operation);
   }
 
   /**
@@ -245,7 +245,7 @@ public final class SyncNode implements AutoCloseable {
    *     cleared.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    return running().operatorCommands.clear(kind, scope);
+    return requireStarted().operatorCommands.clear(kind, scope);
   }
 
   /**
@@ -254,13 +254,13 @@ public final class SyncNode implements AutoCloseable {
    * Pound's sessions and snapshot files saved by operators are not affected. Blocks for several
    * seconds.
    *
-   * @param which selects among the current records
+   * @param recordFilter selects among the current records
    * @param dryRun whether to only count the matching records
    * @throws LogUnavailableException if the outcome is unknown; repeat the purge
    */
-  public PurgeReport purge(Predicate<SessionRecord> which, boolean dryRun)
+  public PurgeReport purge(Predicate<SessionRecord> recordFilter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return running().purges.purge(which, dryRun);
+    return requireStarted().purges.purge(recordFilter, dryRun);
   }
 
   /**
@@ -273,7 +273,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public SavedTable save(OutputStream to)
       throws IOException, LogUnavailableException, InterruptedException {
-    return running().snapshots.save(to, key -> false).orElseThrow();
+    return requireStarted().snapshots.save(to, key -> false).orElseThrow();
   }
 
   /**
@@ -284,7 +284,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
-    return running().snapshots.save(to, withheld);
+    return requireStarted().snapshots.save(to, withheld);
   }
 
   /**
@@ -299,7 +299,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-    return running().snapshots.restore(from, otherCluster);
+    return requireStarted().snapshots.restore(from, otherCluster);
   }
 
   /**
@@ -308,7 +308,7 @@ public final class SyncNode implements AutoCloseable {
    * @return whether an unfinished restore existed
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
-    return running().snapshots.abandon();
+    return requireStarted().snapshots.abandon();
   }
 
   /**
@@ -318,19 +318,19 @@ public final class SyncNode implements AutoCloseable {
    *     LogUnavailableException}
    */
   public CompletableFuture<DigestReport> compareDigests() {
-    return running().digests.compare();
+    return requireStarted().digests.compare();
   }
 
   /**
    * Finds the records that differ between two members at one log index. Blocks.
    *
-   * @param most the maximum number of records to list, up to {@link TableDiffs#MAX_RECORDS}
+   * @param maxRecords the maximum number of records to list, up to {@link TableDiffs#MAX_RECORDS}
    * @throws IllegalArgumentException if the names are not two different members
    * @throws LogUnavailableException if no entry can be committed or a member does not respond
    */
-  public TableDiff diff(String first, String second, int most)
+  public TableDiff diff(String first, String second, int maxRecords)
       throws LogUnavailableException, InterruptedException {
-    return running().diffs.compare(first, second, most);
+    return requireStarted().diffs.compare(first, second, maxRecords);
   }
 
   /**
@@ -342,31 +342,30 @@ public final class SyncNode implements AutoCloseable {
    *     names the leader
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
-    return running().imports.begin(name);
+    return requireStarted().imports.begin(name);
   }
 
   /**
    * Returns the change history of records from this member's Raft log. May block for seconds if the
    * log is long.
    *
-   * @param who selects the records by key
-   * @param mostChanges the maximum number of changes per record, up to {@link
-   *     Histories#MAX_CHANGES}
+   * @param keyFilter selects the records by key
+   * @param maxChanges the maximum number of changes per record, up to {@link Histories#MAX_CHANGES}
    * @throws LogUnavailableException if the log is not running or too many queries are waiting
    */
-  public LogHistory history(Predicate<SessionKey> who, int mostChanges)
+  public LogHistory history(Predicate<SessionKey> keyFilter, int maxChanges)
       throws LogUnavailableException, InterruptedException {
     List<SessionKey> held =
-        find(who, Histories.MAX_RECORDS).stream().map(SessionRecord::key).toList();
-    return running().histories.read(who, held, mostChanges);
+        find(keyFilter, Histories.MAX_RECORDS).stream().map(SessionRecord::key).toList();
+    return requireStarted().histories.read(keyFilter, held, maxChanges);
   }
 
-  /** Returns up to {@code most} replicated records whose keys match the filter. */
-  public List<SessionRecord> find(Predicate<SessionKey> who, int most) {
+  /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */
+  public List<SessionRecord> find(Predicate<SessionKey> keyFilter, int maxRecords) {
     List<SessionRecord> found = new ArrayList<>();
     for (Scope scope : table.counts().keySet()) {
       for (SessionRecord record : table.records(scope)) {
-        if (found.size() < most && who.test(record.key())) {
+        if (found.size() < maxRecords && keyFilter.test(record.key())) {
           found.add(record);
         }
       }
@@ -376,12 +375,12 @@ public final class SyncNode implements AutoCloseable {
 
   /** Returns the VIP, last contact, version and uptime of each member. Never blocks. */
   public List<NodeStatus.MemberDetails> memberDetails() {
-    return running().members.details();
+    return requireStarted().members.details();
   }
 
   /** Returns the recent leader changes that this member observed, newest first. Never blocks. */
   public List<LeaderChange> leaderChanges() {
-    return running().leaders.newest();
+    return requireStarted().leaders.newestFirst();
   }
 
   /** Returns the number of record changes applied since the daemon started. Never blocks. */
@@ -394,7 +393,7 @@ public final class SyncNode implements AutoCloseable {
    * as secret if this host does not know its service's session type. Never blocks.
    */
   public boolean isSecret(SessionKey key) {
-    return running().feeds.isSecret(key);
+    return requireStarted().feeds.isSecret(key);
   }
 
   /** Returns the endpoint factories, one for each enabled record kind. */
@@ -407,7 +406,7 @@ public final class SyncNode implements AutoCloseable {
    * configuration.
    */
   public HostRecords known() {
-    return running().feeds;
+    return requireStarted().feeds;
   }
 
   /**
@@ -420,7 +419,7 @@ public final class SyncNode implements AutoCloseable {
    *     eligible.
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    return running().leadershipControl.transferTo(member);
+    return requireStarted().leadershipControl.transferTo(member);
   }
 
   /**
@@ -430,7 +429,7 @@ public final class SyncNode implements AutoCloseable {
    * @param member the target; null for the best other member
    */
   public TransferCheck checkTransfer(@Nullable String member) {
-    return running().transferChecks.check(member);
+    return requireStarted().transferChecks.check(member);
   }
 
   /**
@@ -438,7 +437,7 @@ public final class SyncNode implements AutoCloseable {
    * if elected, or empty if it would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(running().transfers.better());
+    return Optional.ofNullable(requireStarted().transfers.betterLeader());
   }
 
   /**
@@ -446,7 +445,7 @@ public final class SyncNode implements AutoCloseable {
    * blocks.
    */
   public boolean isOutOfService() {
-    return running().outOfService.is();
+    return requireStarted().outOfService.isEnabled();
   }
 
   /**
@@ -458,18 +457,18 @@ public final class SyncNode implements AutoCloseable {
    * @throws IOException if the mode could not be saved; the mode is then unchanged
    */
   public void takeOutOfService(boolean out) throws IOException {
-    running().leadershipControl.setMaintenanceMode(out);
+    requireStarted().leadershipControl.setMaintenanceMode(out);
   }
 
   /** Adds a member to the cluster, or changes its address; see {@link ReplicatedLog#addMember}. */
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
-    NodeParts unused = running();
+    NodeComponents unused = requireStarted();
     return raft.addMember(name, address);
   }
 
   /** Removes a member from the cluster; see {@link ReplicatedLog#removeMember}. */
   public CompletableFuture<Void> removeMember(String name, boolean force) {
-    NodeParts unused = running();
+    NodeComponents unused = requireStarted();
     return raft.removeMember(name, force);
   }
 
@@ -487,7 +486,7 @@ public final class SyncNode implements AutoCloseable {
     lifecycle.close();
   }
 
-  private NodeParts running() {
+  private NodeComponents requireStarted() {
     return lifecycle.requireStarted();
   }
 
@@ -495,12 +494,12 @@ public final class SyncNode implements AutoCloseable {
    * Returns whether this member has caught up enough to apply clear commands to its kernel. For
    * tests.
    */
-  boolean clearsAreReady() {
-    return running().clears.isReady();
+  boolean isReadyForClears() {
+    return requireStarted().clears.isReady();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */
-  IngestCounters ingested() {
-    return running().leaderTerms.ingested();
+  IngestCounters ingestCounters() {
+    return requireStarted().leaderTerms.ingestCounters();
   }
 }

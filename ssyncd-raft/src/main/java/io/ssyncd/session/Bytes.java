@@ -104,7 +104,7 @@ public final class Bytes implements Comparable<Bytes> {
   public int hashCode() {
     int h = hash;
     if (h == 0) {
-      h = mixed();
+      h = computeSeededHash();
       hash = h;
     }
     return h;
@@ -114,7 +114,7 @@ public final class Bytes implements Comparable<Bytes> {
    * Computes a hash with a random per-process seed. {@link Arrays#hashCode(byte[])} is unsuitable,
    * because IPv4 addresses of one network often collide and clients could choose colliding keys.
    */
-  private int mixed() {
+  private int computeSeededHash() {
     long h = SEED + bytes.length;
     int at = 0;
     for (; at + Long.BYTES <= bytes.length; at += Long.BYTES) {

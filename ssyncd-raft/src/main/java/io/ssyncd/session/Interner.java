@@ -21,15 +21,15 @@ public final class Interner {
 
   /** Returns the shared instance that equals {@code name}. */
   public String name(String name) {
-    return first(names, name);
+    return intern(names, name);
   }
 
   /** Returns the shared instance that equals {@code address}. */
   public Bytes address(Bytes address) {
-    return first(addresses, address);
+    return intern(addresses, address);
   }
 
-  private static <T> T first(Map<T, T> seen, T value) {
+  private static <T> T intern(Map<T, T> seen, T value) {
     T known = seen.get(value);
     if (known != null) {
       return known;

@@ -12,7 +12,7 @@ import java.util.HexFormat;
  */
 public final class KeyName {
   /** Four bytes make a collision among 10,000 sessions unlikely. */
-  private static final int BYTES = 4;
+  private static final int PSEUDONYM_BYTES = 4;
 
   private static final byte[] SALT = new byte[16];
 
@@ -36,8 +36,8 @@ public final class KeyName {
     if (key instanceof HttpKey http) {
       return of(http);
     }
-    Bytes its = key instanceof OpaqueKey opaque ? opaque.key() : ((RecentKey) key).address();
-    return of(Bytes.utf8(key.kind().word() + '/' + key.scopeName() + '/'), its);
+    Bytes keyBytes = key instanceof OpaqueKey opaque ? opaque.key() : ((RecentKey) key).address();
+    return of(Bytes.utf8(key.kind().word() + '/' + key.scopeName() + '/'), keyBytes);
   }
 
   /** Returns the pseudonym of raw key bytes, as eight hexadecimal digits. */
@@ -50,7 +50,7 @@ public final class KeyName {
     digest.update(SALT);
     digest.update(service.toArray());
     digest.update(key.toArray());
-    return HexFormat.of().formatHex(digest.digest(), 0, BYTES);
+    return HexFormat.of().formatHex(digest.digest(), 0, PSEUDONYM_BYTES);
   }
 
   private static MessageDigest sha256() {

@@ -24,7 +24,7 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
 
   public Scope {
     int bytes = name.getBytes(StandardCharsets.UTF_8).length;
-    int most =
+    int maxBytes =
         switch (kind) {
           case HTTP -> MAX_FARM_BYTES;
           case RECENT -> MAX_TABLE_BYTES;
@@ -32,16 +32,16 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
         };
     String what = kind == Kind.HTTP ? "farm" : "table";
     boolean isFile = kind.isReadByAll();
-    if (bytes == 0 || bytes > most) {
+    if (bytes == 0 || bytes > maxBytes) {
       throw new IllegalArgumentException(
           "a "
               + what
               + " name must have 1 to "
-              + most
+              + maxBytes
               + " bytes, but has "
               + bytes
               + ": "
-              + shown(name));
+              + quoteForMessage(name));
     }
     if (name.indexOf('\0') >= 0
         || isFile && (name.indexOf('/') >= 0 || name.equals(".") || name.equals(".."))) {
@@ -51,7 +51,7 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
               + (isFile
                   ? " name must be a file name, without a slash or a NUL: "
                   : " name must not contain a NUL: ")
-              + shown(name));
+              + quoteForMessage(name));
     }
   }
 
@@ -77,7 +77,7 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
     return kind.word() + " " + name;
   }
 
-  private static String shown(String name) {
+  private static String quoteForMessage(String name) {
     StringBuilder out = new StringBuilder("\"");
     name.chars()
         .limit(64)

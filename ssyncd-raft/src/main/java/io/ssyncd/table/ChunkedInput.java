@@ -7,32 +7,32 @@ import java.util.Arrays;
 /** Reads the length-prefixed chunks that {@link ChunkedOutput} wrote, as one stream. */
 final class ChunkedInput extends InputStream {
   private final SnapshotInput from;
-  private final String what;
+  private final String description;
   private byte[] chunk = new byte[0];
-  private int at;
+  private int position;
   private boolean ended;
 
   /**
-   * @param what describes the data in the error message if the stream is truncated
+   * @param description describes the data in the error message if the stream is truncated
    */
-  ChunkedInput(SnapshotInput from, String what) {
+  ChunkedInput(SnapshotInput from, String description) {
     this.from = from;
-    this.what = what;
+    this.description = description;
   }
 
   @Override
   public int read() throws IOException {
-    return isOver() ? -1 : chunk[at++] & 0xFF;
+    return isAtEndAfterRefill() ? -1 : chunk[position++] & 0xFF;
   }
 
   @Override
-  public int read(byte[] to, int offset, int most) throws IOException {
-    if (most == 0 || isOver()) {
-      return most == 0 ? 0 : -1;
+  public int read(byte[] to, int offset, int maxLength) throws IOException {
+    if (maxLength == 0 || isAtEndAfterRefill()) {
+      return maxLength == 0 ? 0 : -1;
     }
-    int length = Math.min(most, chunk.length - at);
-    System.arraycopy(chunk, at, to, offset, length);
-    at += length;
+    int length = Math.min(maxLength, chunk.length - position);
+    System.arraycopy(chunk, position, to, offset, length);
+    position += length;
     return length;
   }
 
@@ -40,11 +40,11 @@ final class ChunkedInput extends InputStream {
    * Reads the next chunk if the current chunk is exhausted, and returns whether the stream has
    * ended. An empty chunk marks the end.
    */
-  private boolean isOver() throws IOException {
-    if (at == chunk.length && !ended) {
-      int length = from.u16("length of " + what);
-      chunk = Arrays.copyOf(from.bytes(length, what), length);
-      at = 0;
+  private boolean isAtEndAfterRefill() throws IOException {
+    if (position == chunk.length && !ended) {
+      int length = from.readU16("length of " + description);
+      chunk = Arrays.copyOf(from.readBytes(length, description), length);
+      position = 0;
       ended = length == 0;
     }
     return ended;

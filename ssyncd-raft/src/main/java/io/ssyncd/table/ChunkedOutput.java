@@ -21,7 +21,7 @@ final class ChunkedOutput extends OutputStream {
   @Override
   public void write(int octet) throws IOException {
     if (length == chunk.length) {
-      end();
+      flushChunk();
     }
     chunk[length++] = (byte) octet;
   }
@@ -37,12 +37,12 @@ final class ChunkedOutput extends OutputStream {
     }
     closed = true;
     if (length > 0) {
-      end();
+      flushChunk();
     }
     to.writeShort(0);
   }
 
-  private void end() throws IOException {
+  private void flushChunk() throws IOException {
     to.writeShort(length);
     to.write(chunk, 0, length);
     length = 0;

@@ -73,7 +73,7 @@ public record DropWatermark(Target target, long atMs) {
   }
 
   /** Decodes the watermark in a request ID. Returns empty for an ordinary request ID. */
-  static Optional<DropWatermark> of(UUID request) {
+  static Optional<DropWatermark> fromRequestId(UUID request) {
     if (request.version() != VERSION) {
       return Optional.empty();
     }

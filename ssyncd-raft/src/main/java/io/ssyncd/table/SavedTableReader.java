@@ -24,8 +24,8 @@ public final class SavedTableReader {
   private final SnapshotInput from;
   private final Interner interner = new Interner();
   private final SavedTable header;
-  private final Map<Kind, Long> read = new EnumMap<>(Kind.class);
-  private long sum;
+  private final Map<Kind, Long> recordsReadByKind = new EnumMap<>(Kind.class);
+  private long hashSum;
   private boolean ended;
 
   /**
@@ -36,42 +36,42 @@ public final class SavedTableReader {
    */
   public SavedTableReader(InputStream source) throws IOException {
     from = new SnapshotInput(source);
-    if (from.i64("magic number") != SavedTable.MAGIC) {
-      throw from.unusable("the file was not saved by ssyncdctl");
+    if (from.readLong("magic number") != SavedTable.MAGIC) {
+      throw from.corruptionError("the file was not saved by ssyncdctl");
     }
-    int version = from.u16("version");
+    int version = from.readU16("version");
     if (version < 1 || version > SavedTable.VERSION_WITH_OTHERS) {
-      throw from.unusable(
+      throw from.corruptionError(
           "the file has format version "
               + version
               + ", but this release reads versions up to "
               + SavedTable.VERSION_WITH_OTHERS);
     }
-    String cluster = from.name("name of the cluster");
-    String member = from.name("name of the member");
-    long index = from.i64("index");
-    long epoch = from.i64("epoch");
-    long savedAtMs = from.i64("time");
-    long http = from.i64("number of HTTP sessions");
-    long recent = from.i64("number of xt_recent entries");
+    String cluster = from.readName("name of the cluster");
+    String member = from.readName("name of the member");
+    long index = from.readLong("index");
+    long epoch = from.readLong("epoch");
+    long savedAtMs = from.readLong("time");
+    long http = from.readLong("number of HTTP sessions");
+    long recent = from.readLong("number of xt_recent entries");
     SortedMap<Kind, Long> others = new TreeMap<>();
     if (version == SavedTable.VERSION_WITH_OTHERS) {
-      others(others);
+      readOtherKindCounts(others);
     }
-    String digest = TableDigest.text(from.i64("digest"));
-    from.checksum();
+    String digest = TableDigest.toHex(from.readLong("digest"));
+    from.verifyChecksum();
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void others(Map<Kind, Long> others) throws IOException {
-    int count = from.u8("number of record kinds besides http and recent");
+  private void readOtherKindCounts(Map<Kind, Long> others) throws IOException {
+    int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
-      int code = from.u8("kind");
+      int code = from.readU8("kind");
       if (!Kind.isCode(code)) {
-        throw from.unusable(
+        throw from.corruptionError(
             "the file contains record kind " + code + ", which only a newer release can read");
       }
-      others.put(Kind.ofCode(code), from.i64("number of records"));
+      others.put(Kind.ofCode(code), from.readLong("number of records"));
     }
   }
 
@@ -90,57 +90,57 @@ public final class SavedTableReader {
     if (ended) {
       return List.of();
     }
-    int more = from.u8("flag that says whether another block of records follows");
+    int more = from.readU8("flag that says whether another block of records follows");
     if (more == 0) {
-      end();
+      verifyEnd();
       return List.of();
     }
     if (more != 1) {
-      throw from.unusable(
+      throw from.corruptionError(
           "the flag that says whether another block of records follows must be 0 or 1, but is "
               + more);
     }
     long began = from.offset() - 1;
     try {
-      List<SessionRecord> records = block();
-      from.checksum();
+      List<SessionRecord> records = readBlock();
+      from.verifyChecksum();
       return records;
     } catch (IllegalArgumentException e) {
       // The Scope constructor and Kind.ofCode throw this exception for an invalid name or kind.
-      throw from.unusable(
+      throw from.corruptionError(
           "the block that starts at byte " + began + " is invalid: " + e.getMessage(), e);
     }
   }
 
-  private List<SessionRecord> block() throws IOException {
-    Kind kind = Kind.ofCode(from.u8("kind of a block"));
-    Scope scope = new Scope(kind, interner.name(from.name("name of a scope")));
+  private List<SessionRecord> readBlock() throws IOException {
+    Kind kind = Kind.ofCode(from.readU8("kind of a block"));
+    Scope scope = new Scope(kind, interner.name(from.readName("name of a scope")));
     long seed = TableDigest.seed(scope);
-    int count = from.u16("number of records");
+    int count = from.readU16("number of records");
     if (count == 0 || count > SavedTable.MAX_BLOCK_RECORDS) {
-      throw from.unusable("a block has an invalid record count of " + count);
+      throw from.corruptionError("a block has an invalid record count of " + count);
     }
     List<SessionRecord> records = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      int length = from.u16("length of a record of " + scope);
-      byte[] bytes = from.bytes(length, "record of " + scope);
+      int length = from.readU16("length of a record of " + scope);
+      byte[] bytes = from.readBytes(length, "record of " + scope);
       try {
         records.add(RecordCodec.read(scope, bytes, 0, length, interner));
       } catch (MalformedEntryException e) {
-        throw from.unusable("a record of " + scope + " is invalid: " + e.getMessage(), e);
+        throw from.corruptionError("a record of " + scope + " is invalid: " + e.getMessage(), e);
       }
-      sum += TableDigest.hash(seed, bytes, length);
+      hashSum += TableDigest.hash(seed, bytes, length);
     }
-    read.merge(kind, (long) count, Long::sum);
+    recordsReadByKind.merge(kind, (long) count, Long::sum);
     return records;
   }
 
-  private void end() throws IOException {
-    from.end();
+  private void verifyEnd() throws IOException {
+    from.verifyEnd();
     for (Kind kind : Kind.values()) {
-      long count = read.getOrDefault(kind, 0L);
+      long count = recordsReadByKind.getOrDefault(kind, 0L);
       if (count != header.count(kind)) {
-        throw from.unusable(
+        throw from.corruptionError(
             "the file contains "
                 + count
                 + " "
@@ -149,10 +149,10 @@ public final class SavedTableReader {
                 + header.count(kind));
       }
     }
-    if (!TableDigest.text(sum).equals(header.digest())) {
-      throw from.unusable(
+    if (!TableDigest.toHex(hashSum).equals(header.digest())) {
+      throw from.corruptionError(
           "the records have the digest "
-              + TableDigest.text(sum)
+              + TableDigest.toHex(hashSum)
               + ", but the header declares "
               + header.digest());
     }

@@ -54,14 +54,14 @@ public final class SavedTableWriter {
             count(table, Kind::isProxy),
             count(table, kind -> !kind.isProxy()),
             table.digest(),
-            others(table));
+            countOtherKinds(table));
     SavedTableWriter writer = new SavedTableWriter(target);
-    writer.header(saved);
+    writer.writeHeader(saved);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
-      writer.records(each.getKey(), each.getValue());
+      writer.writeRecords(each.getKey(), each.getValue());
     }
     writer.to.writeByte(0);
-    writer.checksum();
+    writer.writeChecksum();
     target.flush();
     return saved;
   }
@@ -74,7 +74,7 @@ public final class SavedTableWriter {
         .sum();
   }
 
-  private static SortedMap<Kind, Long> others(TableCopy table) {
+  private static SortedMap<Kind, Long> countOtherKinds(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {
@@ -84,12 +84,12 @@ public final class SavedTableWriter {
     return others;
   }
 
-  private void header(SavedTable saved) throws IOException {
+  private void writeHeader(SavedTable saved) throws IOException {
     boolean others = !saved.others().isEmpty();
     to.writeLong(SavedTable.MAGIC);
     to.writeShort(others ? SavedTable.VERSION_WITH_OTHERS : SavedTable.VERSION);
-    name(saved.cluster());
-    name(saved.member());
+    writeName(saved.cluster());
+    writeName(saved.member());
     to.writeLong(saved.index());
     to.writeLong(saved.epoch());
     to.writeLong(saved.savedAtMs());
@@ -103,10 +103,10 @@ public final class SavedTableWriter {
       }
     }
     to.writeLong(Long.parseUnsignedLong(saved.digest(), 16));
-    checksum();
+    writeChecksum();
   }
 
-  private void records(Scope scope, List<SessionRecord> records) throws IOException {
+  private void writeRecords(Scope scope, List<SessionRecord> records) throws IOException {
     int count = 0;
     for (SessionRecord record : records) {
       int length = RecordCodec.size(record);
@@ -114,32 +114,32 @@ public final class SavedTableWriter {
       RecordCodec.write(record, block);
       count++;
       if (block.position() >= SavedTable.BLOCK_BYTES || count == SavedTable.MAX_BLOCK_RECORDS) {
-        block(scope, count);
+        writeBlock(scope, count);
         count = 0;
       }
     }
     if (count > 0) {
-      block(scope, count);
+      writeBlock(scope, count);
     }
   }
 
-  private void block(Scope scope, int count) throws IOException {
+  private void writeBlock(Scope scope, int count) throws IOException {
     to.writeByte(1);
     to.writeByte(scope.kind().code());
-    name(scope.name());
+    writeName(scope.name());
     to.writeShort(count);
     to.write(block.array(), 0, block.position());
     block.clear();
-    checksum();
+    writeChecksum();
   }
 
-  private void checksum() throws IOException {
+  private void writeChecksum() throws IOException {
     to.flush();
     to.writeInt((int) checked.getChecksum().getValue());
     to.flush();
   }
 
-  private void name(String name) throws IOException {
+  private void writeName(String name) throws IOException {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (bytes.length > SavedTable.MAX_NAME_BYTES) {
       throw new IllegalArgumentException(

@@ -26,40 +26,41 @@ public final class ScopeBuckets {
 
   private static final Comparator<SessionRecord> BY_KEY = (a, b) -> a.key().order(b.key());
 
-  private final ScopeRecords records;
+  private final PackedRecordList records;
 
   /** Indexes into the record list, grouped by bucket. */
-  private final int[] places;
+  private final int[] recordIndexes;
 
   /**
-   * The offset of each bucket in {@link #places}, followed by the end offset of the last bucket.
+   * The offset of each bucket in {@link #recordIndexes}, followed by the end offset of the last
+   * bucket.
    */
-  private final int[] starts;
+  private final int[] bucketStarts;
 
   private final long[] digests;
 
-  private ScopeBuckets(ScopeRecords records, int count) {
+  private ScopeBuckets(PackedRecordList records, int count) {
     this.records = records;
-    this.places = new int[records.size()];
-    this.starts = new int[count + 1];
+    this.recordIndexes = new int[records.size()];
+    this.bucketStarts = new int[count + 1];
     this.digests = new long[count];
-    int[] buckets = new int[places.length];
+    int[] buckets = new int[recordIndexes.length];
     long seed = TableDigest.seed(records.scope());
     int countedAt = RecordCodec.countedAt(records.scope().kind());
-    PackedView.Cursor each = records.bytes();
+    PackedView.Cursor each = records.encodedCursor();
     for (int i = 0; each.next(); i++) {
-      int keyLength = countedAt + 1 + (each.bytes()[each.at() + countedAt] & 0xFF);
-      long keyHash = TableDigest.hash(0, each.bytes(), each.at(), keyLength);
+      int keyLength = countedAt + 1 + (each.bytes()[each.offset() + countedAt] & 0xFF);
+      long keyHash = TableDigest.hash(0, each.bytes(), each.offset(), keyLength);
       buckets[i] = (int) keyHash & (count - 1);
-      starts[buckets[i]]++;
-      digests[buckets[i]] += TableDigest.hash(seed, each.bytes(), each.at(), each.length());
+      bucketStarts[buckets[i]]++;
+      digests[buckets[i]] += TableDigest.hash(seed, each.bytes(), each.offset(), each.length());
     }
     for (int i = 1; i <= count; i++) {
-      starts[i] += starts[i - 1];
+      bucketStarts[i] += bucketStarts[i - 1];
     }
     // Counting sort: filling backwards moves each bucket's offset from its end to its start.
     for (int i = buckets.length - 1; i >= 0; i--) {
-      places[--starts[buckets[i]]] = i;
+      recordIndexes[--bucketStarts[buckets[i]]] = i;
     }
   }
 
@@ -87,14 +88,15 @@ public final class ScopeBuckets {
     if (!isCount(count)) {
       throw new IllegalArgumentException(count + " is not a valid number of hash buckets");
     }
-    return new ScopeBuckets(packed(scope, records), count);
+    return new ScopeBuckets(toPackedRecords(scope, records), count);
   }
 
-  private static ScopeRecords packed(Scope scope, List<SessionRecord> records) {
-    if (records instanceof ScopeRecords packed) {
+  private static PackedRecordList toPackedRecords(Scope scope, List<SessionRecord> records) {
+    if (records instanceof PackedRecordList packed) {
       return packed;
     }
-    ScopeTable table = new ScopeTable(scope, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
+    ScopeRecordStore table =
+        new ScopeRecordStore(scope, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     records.forEach(table::put);
     return table.records();
   }
@@ -111,7 +113,7 @@ public final class ScopeBuckets {
 
   /** Returns the bucket's records, sorted by key. */
   public List<SessionRecord> records(int bucket) {
-    return Arrays.stream(places, starts[bucket], starts[bucket + 1])
+    return Arrays.stream(recordIndexes, bucketStarts[bucket], bucketStarts[bucket + 1])
         .mapToObj(records::get)
         .sorted(BY_KEY)
         .toList();

@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  *   <li>A batch is applied only if its ingester and epoch are current and its sequence number is
  *       the next one.
  *   <li>A command is applied once per request ID (Raft paper, section 8). The last {@value
- *       RequestMemory#MAX_REQUESTS} IDs of OPEN entries and commands are remembered.
+ *       AppliedRequests#MAX_REQUESTS} IDs of OPEN entries and commands are remembered.
  *   <li>The parts of a restore are staged. The END step replaces all records, except those used
  *       after the backup was saved, and ends the epoch.
  *   <li>A purge step deletes its records in any epoch and is not deduplicated.
@@ -68,11 +68,11 @@ public final class SessionTable implements TableView, StateMachine {
 
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final List<TableListener> listeners = new CopyOnWriteArrayList<>();
-  private final IndexWaiters waiters = new IndexWaiters();
+  private final AppliedIndexWaiters waiters = new AppliedIndexWaiters();
   private final AtomicLongArray outcomes = new AtomicLongArray(Outcome.values().length);
   private final AtomicLong mutations = new AtomicLong();
 
-  private final DroppedEntries dropped = new DroppedEntries();
+  private final DeletionHistory deletionHistory = new DeletionHistory();
 
   /** Used only by the thread that applies log entries. */
   private final Interner interner = new Interner();
@@ -125,13 +125,13 @@ public final class SessionTable implements TableView, StateMachine {
     }
     outcomes.incrementAndGet(outcome.ordinal());
     if (entry != null && outcome == Outcome.APPLIED) {
-      dropped.applied(entry, atMs);
+      deletionHistory.onEntryApplied(entry, atMs);
     }
     if (entry instanceof Entry.Batch batch && outcome == Outcome.APPLIED) {
       mutations.addAndGet(batch.mutations().size());
     }
-    tell(listener -> listener.applied(index, entry, outcome));
-    waiters.reached(index);
+    notifyListeners(listener -> listener.applied(index, entry, outcome));
+    waiters.onApplied(index);
     return outcome;
   }
 
@@ -170,8 +170,8 @@ public final class SessionTable implements TableView, StateMachine {
     } finally {
       lock.writeLock().unlock();
     }
-    tell(listener -> listener.restored(read.appliedIndex));
-    waiters.reached(read.appliedIndex);
+    notifyListeners(listener -> listener.restored(read.appliedIndex));
+    waiters.onApplied(read.appliedIndex);
   }
 
   /** Registers a listener that is called after each log entry is applied. */
@@ -187,8 +187,8 @@ public final class SessionTable implements TableView, StateMachine {
   /**
    * Returns a future that completes with the applied index once that is at least {@code index}. The
    * applying thread completes the future, so continuations must not block. The future fails with
-   * {@link java.util.concurrent.RejectedExecutionException} if {@value IndexWaiters#MAX_WAITERS}
-   * futures are already pending.
+   * {@link java.util.concurrent.RejectedExecutionException} if {@value
+   * AppliedIndexWaiters#MAX_WAITERS} futures are already pending.
    */
   public CompletableFuture<Long> awaitApplied(long index) {
     return waiters.await(index);
@@ -196,7 +196,7 @@ public final class SessionTable implements TableView, StateMachine {
 
   /**
    * Returns the number of pending {@link #awaitApplied} futures, at most {@value
-   * IndexWaiters#MAX_WAITERS}.
+   * AppliedIndexWaiters#MAX_WAITERS}.
    */
   public int waiting() {
     return waiters.size();
@@ -214,7 +214,7 @@ public final class SessionTable implements TableView, StateMachine {
 
   /** Returns the most recent digest checkpoints, oldest first. */
   public List<TableMark> marks() {
-    return read(s -> List.copyOf(s.marks));
+    return withReadLock(s -> List.copyOf(s.marks));
   }
 
   /**
@@ -222,15 +222,15 @@ public final class SessionTable implements TableView, StateMachine {
    * if that checkpoint was loaded from a snapshot.
    */
   public Optional<MarkedScopes> marked() {
-    return read(s -> Optional.ofNullable(s.marked));
+    return withReadLock(s -> Optional.ofNullable(s.lastMarkScopes));
   }
 
   /** Returns the backup restore that is in progress or was interrupted, if any. */
   public Optional<RestoreUnderWay> restoring() {
-    return read(
+    return withReadLock(
         s ->
             Optional.ofNullable(s.restoring)
-                .map(r -> new RestoreUnderWay(r.request(), r.savedAtMs(), r.records())));
+                .map(r -> new RestoreUnderWay(r.request(), r.savedAtMs(), r.recordCount())));
   }
 
   /**
@@ -238,11 +238,12 @@ public final class SessionTable implements TableView, StateMachine {
    * records.
    */
   public TableCopy copy() {
-    return read(
+    return withReadLock(
         s -> {
           SortedMap<Scope, List<SessionRecord>> records = new TreeMap<>();
           s.scopes.records().forEach(each -> records.put(each.scope(), each));
-          return new TableCopy(s.appliedIndex, s.epoch, TableDigest.text(s.scopes.sum()), records);
+          return new TableCopy(
+              s.appliedIndex, s.epoch, TableDigest.toHex(s.scopes.hashSum()), records);
         });
   }
 
@@ -251,7 +252,7 @@ public final class SessionTable implements TableView, StateMachine {
    * EntryCodec#forms}. A member that does not support one of them can no longer participate.
    */
   public SortedSet<Integer> forms() {
-    return read(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.forms)));
+    return withReadLock(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.forms)));
   }
 
   /**
@@ -259,7 +260,7 @@ public final class SessionTable implements TableView, StateMachine {
    * none.
    */
   public long sequence() {
-    return read(s -> s.sequence);
+    return withReadLock(s -> s.sequence);
   }
 
   /**
@@ -267,9 +268,9 @@ public final class SessionTable implements TableView, StateMachine {
    * remembered.
    */
   public OptionalLong appliedAt(UUID request) {
-    return read(
+    return withReadLock(
         s -> {
-          RequestMemory.Remembered known = s.requests.find(request);
+          AppliedRequests.RequestResult known = s.requests.find(request);
           return known == null ? OptionalLong.empty() : OptionalLong.of(known.index());
         });
   }
@@ -286,19 +287,19 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public OptionalLong droppedAtMs(SessionKey key) {
-    return dropped.atMs(key);
+    return deletionHistory.lastDeletedAtMs(key);
   }
 
   @Override
   public OptionalLong dropWatermarkMs(Scope scope) {
-    return read(s -> s.requests.watermarkMs(scope));
+    return withReadLock(s -> s.requests.watermarkMs(scope));
   }
 
   @Override
   public List<SessionRecord> records(Scope scope) {
-    return read(
+    return withReadLock(
         s -> {
-          ScopeTable table = s.scopes.of(scope);
+          ScopeRecordStore table = s.scopes.findStore(scope);
           return table == null ? List.of() : table.records();
         });
   }
@@ -307,34 +308,35 @@ public final class SessionTable implements TableView, StateMachine {
   public Map<SessionRecord, Integer> groups(Scope scope) {
     // Only keys with a fixed-length prefix, such as Pound's listener and service, can be grouped
     // without decoding the records.
-    return RecordCodec.countedAt(scope.kind()) > 0 && records(scope) instanceof ScopeRecords records
-        ? records.groups()
+    return RecordCodec.countedAt(scope.kind()) > 0
+            && records(scope) instanceof PackedRecordList records
+        ? records.countByKeyPrefix()
         : TableView.super.groups(scope);
   }
 
   @Override
   public SortedMap<Scope, Integer> counts() {
-    return read(s -> s.scopes.counts());
+    return withReadLock(s -> s.scopes.counts());
   }
 
   @Override
   public int count(Kind kind) {
-    return read(s -> s.scopes.count(kind));
+    return withReadLock(s -> s.scopes.count(kind));
   }
 
   @Override
   public SortedSet<Feed> startedFeeds() {
-    return read(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.started)));
+    return withReadLock(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.startedFeeds)));
   }
 
   @Override
   public SortedSet<Feed> stoppedFeeds() {
-    return read(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.stopped)));
+    return withReadLock(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.stoppedFeeds)));
   }
 
   @Override
   public long epoch() {
-    return read(s -> s.epoch);
+    return withReadLock(s -> s.epoch);
   }
 
   @Override
@@ -349,34 +351,34 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public long appliedIndex() {
-    return read(s -> s.appliedIndex);
+    return withReadLock(s -> s.appliedIndex);
   }
 
   @Override
   public String digest() {
-    return TableDigest.text(read(TableState::digest));
+    return TableDigest.toHex(withReadLock(TableState::digest));
   }
 
   @Override
   public String digest(Scope scope) {
-    return TableDigest.text(
-        read(
+    return TableDigest.toHex(
+        withReadLock(
             s -> {
-              ScopeTable table = s.scopes.of(scope);
-              return table == null ? 0L : table.sum();
+              ScopeRecordStore table = s.scopes.findStore(scope);
+              return table == null ? 0L : table.hashSum();
             }));
   }
 
-  private <T> T read(Function<TableState, T> question) {
+  private <T> T withReadLock(Function<TableState, T> query) {
     lock.readLock().lock();
     try {
-      return question.apply(state);
+      return query.apply(state);
     } finally {
       lock.readLock().unlock();
     }
   }
 
-  private void tell(Consumer<TableListener> what) {
+  private void notifyListeners(Consumer<TableListener> what) {
     for (TableListener listener : listeners) {
       try {
         what.accept(listener);

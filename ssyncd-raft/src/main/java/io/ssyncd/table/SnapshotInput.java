@@ -24,60 +24,63 @@ final class SnapshotInput {
     this.from = new BufferedInputStream(from, SnapshotFormat.BUFFER_BYTES);
   }
 
-  int u8(String what) throws IOException {
-    take(1, what);
+  int readU8(String description) throws IOException {
+    readIntoBuffer(1, description);
     return bytes[0] & 0xFF;
   }
 
-  int u16(String what) throws IOException {
-    take(2, what);
+  int readU16(String description) throws IOException {
+    readIntoBuffer(2, description);
     return view.getShort(0) & 0xFFFF;
   }
 
   /** Reads a 32-bit count and rejects negative values. */
-  int count(String what) throws IOException {
-    take(4, what);
+  int readCount(String description) throws IOException {
+    readIntoBuffer(4, description);
     int count = view.getInt(0);
     if (count < 0) {
-      throw unusable(
-          "the field \"" + what + "\" has the invalid value " + Integer.toUnsignedString(count));
+      throw corruptionError(
+          "the field \""
+              + description
+              + "\" has the invalid value "
+              + Integer.toUnsignedString(count));
     }
     return count;
   }
 
-  long i64(String what) throws IOException {
-    take(8, what);
+  long readLong(String description) throws IOException {
+    readIntoBuffer(8, description);
     return view.getLong(0);
   }
 
-  UUID uuid(String what) throws IOException {
-    take(16, what);
+  UUID readUuid(String description) throws IOException {
+    readIntoBuffer(16, description);
     return new UUID(view.getLong(0), view.getLong(8));
   }
 
-  String name(String what) throws IOException {
-    int length = u8(what);
-    take(length, what);
+  String readName(String description) throws IOException {
+    int length = readU8(description);
+    readIntoBuffer(length, description);
     String name = new String(bytes, 0, length, StandardCharsets.UTF_8);
     if (!Arrays.equals(name.getBytes(StandardCharsets.UTF_8), Arrays.copyOf(bytes, length))) {
-      throw unusable("the field \"" + what + "\" is not valid UTF-8");
+      throw corruptionError("the field \"" + description + "\" is not valid UTF-8");
     }
     return name;
   }
 
   /** Reads at most 65,535 bytes. The next read overwrites the returned buffer. */
-  byte[] bytes(int length, String what) throws IOException {
-    take(length, what);
+  byte[] readBytes(int length, String description) throws IOException {
+    readIntoBuffer(length, description);
     return bytes;
   }
 
   /** Reads a stored checksum and compares it with the checksum of all preceding bytes. */
-  void checksum() throws IOException {
+  void verifyChecksum() throws IOException {
     int computed = (int) checksum.getValue();
-    take(4, "checksum");
+    readIntoBuffer(4, "checksum");
     int written = view.getInt(0);
     if (written != computed) {
-      throw unusable(
+      throw corruptionError(
           String.format(
               "the computed checksum is %08x, but the stored checksum is %08x", computed, written));
     }
@@ -89,31 +92,31 @@ final class SnapshotInput {
   }
 
   /** Verifies the final checksum and that no data follows it. */
-  void end() throws IOException {
-    checksum();
+  void verifyEnd() throws IOException {
+    verifyChecksum();
     if (from.read() >= 0) {
-      throw unusable("unexpected data follows the end of the snapshot");
+      throw corruptionError("unexpected data follows the end of the snapshot");
     }
   }
 
   /** Creates an exception whose message gives the problem and the current byte offset. */
-  IOException unusable(String what) {
-    return new UnusableSnapshotException(message(what), null);
+  IOException corruptionError(String description) {
+    return new UnusableSnapshotException(message(description), null);
   }
 
-  IOException unusable(String what, Exception cause) {
-    return new UnusableSnapshotException(message(what), cause);
+  IOException corruptionError(String description, Exception cause) {
+    return new UnusableSnapshotException(message(description), cause);
   }
 
-  private String message(String what) {
-    return "unusable snapshot: " + what + " (before byte " + offset + ")";
+  private String message(String description) {
+    return "unusable snapshot: " + description + " (before byte " + offset + ")";
   }
 
-  private void take(int length, String what) throws IOException {
+  private void readIntoBuffer(int length, String description) throws IOException {
     int read = from.readNBytes(bytes, 0, length);
     offset += read;
     if (read < length) {
-      throw unusable("the data is truncated in the field \"" + what + "\"");
+      throw corruptionError("the data is truncated in the field \"" + description + "\"");
     }
     checksum.update(bytes, 0, length);
   }

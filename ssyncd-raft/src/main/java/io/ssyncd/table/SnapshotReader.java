@@ -45,17 +45,17 @@ final class SnapshotReader {
     } catch (IllegalArgumentException e) {
       // The constructors and factories of scopes, feeds, kinds and outcomes throw this exception
       // for invalid values.
-      throw reader.from.unusable(String.valueOf(e.getMessage()), e);
+      throw reader.from.corruptionError(String.valueOf(e.getMessage()), e);
     }
   }
 
   private TableState read() throws IOException {
-    if (from.i64("magic number") != SnapshotFormat.MAGIC) {
-      throw from.unusable("the data is not a snapshot of ssyncd's replicated state");
+    if (from.readLong("magic number") != SnapshotFormat.MAGIC) {
+      throw from.corruptionError("the data is not a snapshot of ssyncd's replicated state");
     }
-    int version = from.u16("version");
+    int version = from.readU16("version");
     if (version < 1 || version > SnapshotFormat.VERSION_WITH_FORMS) {
-      throw from.unusable(
+      throw from.corruptionError(
           "the snapshot has format version "
               + version
               + ", but this release reads versions up to "
@@ -63,27 +63,27 @@ final class SnapshotReader {
     }
     boolean forms = version == SnapshotFormat.VERSION_WITH_FORMS;
     if (forms) {
-      forms();
+      readFormatCodes();
     }
-    state.appliedIndex = from.i64("applied index");
-    state.epoch = from.i64("epoch");
-    state.sequence = from.i64("sequence");
-    if (flag("whether a member is currently replicating its local session changes")) {
-      state.ingester = interner.name(from.name("ingester"));
+    state.appliedIndex = from.readLong("applied index");
+    state.epoch = from.readLong("epoch");
+    state.sequence = from.readLong("sequence");
+    if (readFlag("whether a member is currently replicating its local session changes")) {
+      state.ingester = interner.name(from.readName("ingester"));
     }
-    feeds("started feeds", state.started);
-    feeds("stopped feeds", state.stopped);
-    requests();
-    marks();
+    readFeeds("started feeds", state.startedFeeds);
+    readFeeds("stopped feeds", state.stoppedFeeds);
+    readRequests();
+    readMarks();
     if (version > 1) {
-      restoring();
+      readStagedRestore();
     }
-    scopes(state.scopes);
+    readScopes(state.scopes);
     if (forms) {
-      services();
+      readStateMachines();
     }
-    digest();
-    from.end();
+    verifyDigest();
+    from.verifyEnd();
     return state;
   }
 
@@ -91,12 +91,12 @@ final class SnapshotReader {
    * Reads the codes of the record kinds and state machines that the snapshot uses. Rejects unknown
    * codes, which a newer release may have written.
    */
-  private void forms() throws IOException {
-    int count = from.u8("number of forms");
+  private void readFormatCodes() throws IOException {
+    int count = from.readU8("number of forms");
     for (int i = 0; i < count; i++) {
-      int form = from.u8("form");
-      if (form < EntryCodec.FIRST_SERVICE ? !Kind.isCode(form) : !isServed(form)) {
-        throw from.unusable(
+      int form = from.readU8("form");
+      if (form < EntryCodec.FIRST_SERVICE ? !Kind.isCode(form) : !hasStateMachine(form)) {
+        throw from.corruptionError(
             "this member must be upgraded, because the snapshot comes from a newer release and"
                 + " contains the unknown "
                 + (form < EntryCodec.FIRST_SERVICE ? "record kind " : "state machine ")
@@ -106,127 +106,130 @@ final class SnapshotReader {
     }
   }
 
-  private boolean isServed(int form) {
+  private boolean hasStateMachine(int form) {
     return state.services.containsKey(form);
   }
 
-  private void services() throws IOException {
-    int count = from.u8("number of state machines");
+  private void readStateMachines() throws IOException {
+    int count = from.readU8("number of state machines");
     for (int i = 0; i < count; i++) {
-      int form = from.u8("state machine");
-      if (!state.forms.contains(form) || !isServed(form)) {
-        throw from.unusable("state machine " + form + " is not declared in the snapshot's header");
+      int form = from.readU8("state machine");
+      if (!state.forms.contains(form) || !hasStateMachine(form)) {
+        throw from.corruptionError(
+            "state machine " + form + " is not declared in the snapshot's header");
       }
-      ChunkedInput its = new ChunkedInput(from, "saved data of state machine " + form);
-      state.service(form).readSnapshot(its);
-      if (its.read() >= 0) {
-        throw from.unusable("state machine " + form + " did not read all of its saved state");
+      ChunkedInput chunks = new ChunkedInput(from, "saved data of state machine " + form);
+      state.requireStateMachine(form).readSnapshot(chunks);
+      if (chunks.read() >= 0) {
+        throw from.corruptionError(
+            "state machine " + form + " did not read all of its saved state");
       }
     }
   }
 
-  private boolean flag(String what) throws IOException {
-    int flag = from.u8(what);
+  private boolean readFlag(String description) throws IOException {
+    int flag = from.readU8(description);
     if (flag > 1) {
-      throw from.unusable("the flag \"" + what + "\" must be 0 or 1, but is " + flag);
+      throw from.corruptionError("the flag \"" + description + "\" must be 0 or 1, but is " + flag);
     }
     return flag == 1;
   }
 
-  private void feeds(String what, Collection<Feed> feeds) throws IOException {
-    int count = from.count("number of " + what);
+  private void readFeeds(String description, Collection<Feed> feeds) throws IOException {
+    int count = from.readCount("number of " + description);
     for (int i = 0; i < count; i++) {
-      Kind kind = Kind.ofCode(from.u8(what));
-      if (!feeds.add(new Feed(kind, from.name(what)))) {
-        throw from.unusable("the list of " + what + " contains a duplicate");
+      Kind kind = Kind.ofCode(from.readU8(description));
+      if (!feeds.add(new Feed(kind, from.readName(description)))) {
+        throw from.corruptionError("the list of " + description + " contains a duplicate");
       }
     }
   }
 
-  private void requests() throws IOException {
-    int count = bounded("number of requests", RequestMemory.MAX_REQUESTS);
+  private void readRequests() throws IOException {
+    int count = readBoundedCount("number of requests", AppliedRequests.MAX_REQUESTS);
     for (int i = 0; i < count; i++) {
-      UUID request = from.uuid("request");
-      long index = from.i64("index of a request");
-      Outcome outcome = Outcome.ofCode(from.u8("outcome of a request"));
+      UUID request = from.readUuid("request");
+      long index = from.readLong("index of a request");
+      Outcome outcome = Outcome.ofCode(from.readU8("outcome of a request"));
       if (state.requests.find(request) != null) {
-        throw from.unusable("request " + request + " appears twice");
+        throw from.corruptionError("request " + request + " appears twice");
       }
-      state.requests.remember(request, new RequestMemory.Remembered(index, outcome));
+      state.requests.remember(request, new AppliedRequests.RequestResult(index, outcome));
     }
   }
 
-  private void marks() throws IOException {
-    int count = bounded("number of marks", TableState.MAX_MARKS);
+  private void readMarks() throws IOException {
+    int count = readBoundedCount("number of marks", TableState.MAX_MARKS);
     for (int i = 0; i < count; i++) {
-      UUID request = from.uuid("mark");
-      long index = from.i64("index of a mark");
-      String digest = TableDigest.text(from.i64("digest of a mark"));
+      UUID request = from.readUuid("mark");
+      long index = from.readLong("index of a mark");
+      String digest = TableDigest.toHex(from.readLong("digest of a mark"));
       state.marks.addLast(new TableMark(request, index, digest));
     }
   }
 
-  private int bounded(String what, int most) throws IOException {
-    int count = from.count(what);
-    if (count > most) {
-      throw from.unusable("the field \"" + what + "\" is " + count + ", but the limit is " + most);
+  private int readBoundedCount(String description, int limit) throws IOException {
+    int count = from.readCount(description);
+    if (count > limit) {
+      throw from.corruptionError(
+          "the field \"" + description + "\" is " + count + ", but the limit is " + limit);
     }
     return count;
   }
 
-  private void restoring() throws IOException {
-    if (flag("whether a backup is being restored")) {
-      UUID request = from.uuid("restore");
-      Restoring restoring = new Restoring(request, from.i64("time of a restore"));
-      restoring.parts = from.count("parts of a restore");
-      scopes(restoring.scopes);
+  private void readStagedRestore() throws IOException {
+    if (readFlag("whether a backup is being restored")) {
+      UUID request = from.readUuid("restore");
+      StagedRestore restoring = new StagedRestore(request, from.readLong("time of a restore"));
+      restoring.parts = from.readCount("parts of a restore");
+      readScopes(restoring.scopes);
       state.restoring = restoring;
     }
   }
 
-  private void scopes(Scopes to) throws IOException {
-    int count = from.count("number of scopes");
+  private void readScopes(RecordsByScope to) throws IOException {
+    int count = from.readCount("number of scopes");
     for (int i = 0; i < count; i++) {
-      Kind kind = Kind.ofCode(from.u8("kind of a scope"));
-      Scope scope = new Scope(kind, interner.name(from.name("name of a scope")));
-      if (to.of(scope) != null) {
-        throw from.unusable(scope + " appears twice");
+      Kind kind = Kind.ofCode(from.readU8("kind of a scope"));
+      Scope scope = new Scope(kind, interner.name(from.readName("name of a scope")));
+      if (to.findStore(scope) != null) {
+        throw from.corruptionError(scope + " appears twice");
       }
-      records(scope, to);
+      readRecords(scope, to);
     }
   }
 
-  private void records(Scope scope, Scopes to) throws IOException {
-    int count = from.count("number of records of " + scope);
+  private void readRecords(Scope scope, RecordsByScope to) throws IOException {
+    int count = from.readCount("number of records of " + scope);
     if (count == 0) {
-      throw from.unusable(
+      throw from.corruptionError(
           scope + " is listed in the snapshot with zero records, which is not allowed");
     }
-    ScopeTable table = to.open(scope);
+    ScopeRecordStore table = to.createStore(scope);
     for (int i = 0; i < count; i++) {
-      int length = from.u16("length of a record of " + scope);
-      byte[] bytes = from.bytes(length, "record of " + scope);
+      int length = from.readU16("length of a record of " + scope);
+      byte[] bytes = from.readBytes(length, "record of " + scope);
       try {
         var unused = RecordCodec.read(scope, bytes, 0, length, null);
       } catch (MalformedEntryException e) {
-        throw from.unusable("record " + i + " of " + scope + ": " + e.getMessage(), e);
+        throw from.corruptionError("record " + i + " of " + scope + ": " + e.getMessage(), e);
       }
       table.put(bytes, length);
       if (table.size() != i + 1) {
-        throw from.unusable("record " + i + " of " + scope + " has a duplicate key");
+        throw from.corruptionError("record " + i + " of " + scope + " has a duplicate key");
       }
     }
   }
 
-  private void digest() throws IOException {
-    long written = from.i64("digest");
+  private void verifyDigest() throws IOException {
+    long written = from.readLong("digest");
     long computed = state.digest();
     if (written != computed) {
-      throw from.unusable(
+      throw from.corruptionError(
           "the computed digest is "
-              + TableDigest.text(computed)
+              + TableDigest.toHex(computed)
               + ", but the stored digest is "
-              + TableDigest.text(written));
+              + TableDigest.toHex(written));
     }
   }
 }

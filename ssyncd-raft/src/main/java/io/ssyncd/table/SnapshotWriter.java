@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
  * different bytes but the same digest.
  */
 final class SnapshotWriter implements StateMachine.Snapshot {
-  private final ByteArrayOutputStream small = new ByteArrayOutputStream();
-  private final DataOutputStream to = new DataOutputStream(small);
-  private final byte[] before;
-  private final List<List<ScopeRecords>> records = new ArrayList<>();
+  private final ByteArrayOutputStream headerBuffer = new ByteArrayOutputStream();
+  private final DataOutputStream to = new DataOutputStream(headerBuffer);
+  private final byte[] headerBytes;
+  private final List<List<PackedRecordList>> records = new ArrayList<>();
   private final boolean hasForms;
   private final SortedMap<Integer, StateMachine.Snapshot> services = new TreeMap<>();
   private final long digest;
@@ -42,11 +42,11 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * @throws IOException if an additional state machine cannot take its snapshot
    */
   SnapshotWriter(TableState state) throws IOException {
-    before(state);
-    before = small.toByteArray();
+    captureHeaderAndRecords(state);
+    headerBytes = headerBuffer.toByteArray();
     hasForms = !state.forms.isEmpty();
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
-      services.put(form, state.service(form).takeSnapshot());
+      services.put(form, state.requireStateMachine(form).takeSnapshot());
     }
     digest = state.digest();
   }
@@ -57,15 +57,15 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     CheckedOutputStream checked = new CheckedOutputStream(target, new CRC32C());
     DataOutputStream out =
         new DataOutputStream(new BufferedOutputStream(checked, SnapshotFormat.BUFFER_BYTES));
-    out.write(before);
-    for (List<ScopeRecords> scopes : records) {
+    out.write(headerBytes);
+    for (List<PackedRecordList> scopes : records) {
       out.writeInt(scopes.size());
-      for (ScopeRecords scope : scopes) {
+      for (PackedRecordList scope : scopes) {
         write(scope, out);
       }
     }
     if (hasForms) {
-      services(out);
+      writeStateMachines(out);
     }
     out.writeLong(digest);
     out.flush();
@@ -73,7 +73,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     out.flush();
   }
 
-  private void before(TableState state) throws IOException {
+  private void captureHeaderAndRecords(TableState state) throws IOException {
     to.writeLong(SnapshotFormat.MAGIC);
     boolean forms = !state.forms.isEmpty();
     to.writeShort(forms ? SnapshotFormat.VERSION_WITH_FORMS : SnapshotFormat.VERSION);
@@ -89,17 +89,17 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     String ingester = state.ingester;
     to.writeByte(ingester == null ? 0 : 1);
     if (ingester != null) {
-      name(ingester);
+      writeName(ingester);
     }
-    feeds(state.started);
-    feeds(state.stopped);
-    requests(state.requests.all());
-    marks(state.marks);
-    restoring(state.restoring);
+    writeFeeds(state.startedFeeds);
+    writeFeeds(state.stoppedFeeds);
+    writeRequests(state.requests.all());
+    writeMarks(state.marks);
+    writeStagedRestore(state.restoring);
     records.add(state.scopes.records());
   }
 
-  private void services(DataOutputStream out) throws IOException {
+  private void writeStateMachines(DataOutputStream out) throws IOException {
     out.writeByte(services.size());
     for (Map.Entry<Integer, StateMachine.Snapshot> each : services.entrySet()) {
       out.writeByte(each.getKey());
@@ -109,84 +109,84 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void feeds(Collection<Feed> feeds) throws IOException {
+  private void writeFeeds(Collection<Feed> feeds) throws IOException {
     to.writeInt(feeds.size());
     for (Feed feed : feeds) {
       to.writeByte(feed.kind().code());
-      name(feed.name());
+      writeName(feed.name());
     }
   }
 
-  private void requests(Map<UUID, RequestMemory.Remembered> requests) throws IOException {
+  private void writeRequests(Map<UUID, AppliedRequests.RequestResult> requests) throws IOException {
     to.writeInt(requests.size());
-    for (Map.Entry<UUID, RequestMemory.Remembered> each : requests.entrySet()) {
-      uuid(each.getKey());
+    for (Map.Entry<UUID, AppliedRequests.RequestResult> each : requests.entrySet()) {
+      writeUuid(each.getKey());
       to.writeLong(each.getValue().index());
       to.writeByte(each.getValue().outcome().code());
     }
   }
 
-  private void marks(Collection<TableMark> marks) throws IOException {
+  private void writeMarks(Collection<TableMark> marks) throws IOException {
     to.writeInt(marks.size());
     for (TableMark mark : marks) {
-      uuid(mark.request());
+      writeUuid(mark.request());
       to.writeLong(mark.index());
       to.writeLong(Long.parseUnsignedLong(mark.digest(), 16));
     }
   }
 
-  private void restoring(@Nullable Restoring restoring) throws IOException {
+  private void writeStagedRestore(@Nullable StagedRestore restoring) throws IOException {
     to.writeByte(restoring == null ? 0 : 1);
     if (restoring != null) {
-      uuid(restoring.request());
+      writeUuid(restoring.request());
       to.writeLong(restoring.savedAtMs());
       to.writeInt(restoring.parts);
       records.add(restoring.scopes.records());
     }
   }
 
-  private static void write(ScopeRecords scope, DataOutputStream to) throws IOException {
+  private static void write(PackedRecordList scope, DataOutputStream to) throws IOException {
     to.writeByte(scope.scope().kind().code());
-    name(scope.scope().name(), to);
+    writeName(scope.scope().name(), to);
     to.writeInt(scope.size());
     long seed = TableDigest.seed(scope.scope());
     long sum = 0;
-    PackedView.Cursor each = scope.bytes();
+    PackedView.Cursor each = scope.encodedCursor();
     while (each.next()) {
       to.writeShort(each.length());
-      to.write(each.bytes(), each.at(), each.length());
-      sum += TableDigest.hash(seed, each.bytes(), each.at(), each.length());
+      to.write(each.bytes(), each.offset(), each.length());
+      sum += TableDigest.hash(seed, each.bytes(), each.offset(), each.length());
     }
-    check(scope, sum);
+    verifyHashSum(scope, sum);
   }
 
   /**
    * Verifies the records against the incrementally maintained digest. No member could load a
    * snapshot with a mismatch, and the log before the snapshot would already be compacted.
    */
-  private static void check(ScopeRecords scope, long sum) throws IOException {
-    if (sum != scope.sum()) {
+  private static void verifyHashSum(PackedRecordList scope, long sum) throws IOException {
+    if (sum != scope.hashSum()) {
       throw new IOException(
           "the records of "
               + scope.scope()
               + " have the digest "
-              + TableDigest.text(sum)
+              + TableDigest.toHex(sum)
               + " instead of the expected "
-              + TableDigest.text(scope.sum())
+              + TableDigest.toHex(scope.hashSum())
               + "; the cause is memory corruption on this member or a bug in ssyncd");
     }
   }
 
-  private void uuid(UUID uuid) throws IOException {
+  private void writeUuid(UUID uuid) throws IOException {
     to.writeLong(uuid.getMostSignificantBits());
     to.writeLong(uuid.getLeastSignificantBits());
   }
 
-  private void name(String name) throws IOException {
-    name(name, to);
+  private void writeName(String name) throws IOException {
+    writeName(name, to);
   }
 
-  private static void name(String name, DataOutputStream to) throws IOException {
+  private static void writeName(String name, DataOutputStream to) throws IOException {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     to.writeByte(bytes.length);
     to.write(bytes);

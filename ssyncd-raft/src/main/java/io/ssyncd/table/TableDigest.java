@@ -73,7 +73,7 @@ public final class TableDigest {
    * Formats a digest as 16 hexadecimal digits, the form shown to operators and sent to other
    * members.
    */
-  static String text(long digest) {
+  static String toHex(long digest) {
     return HexFormat.of().toHexDigits(digest);
   }
 

@@ -29,21 +29,21 @@ final class TableState {
   long epoch;
   long sequence;
   @Nullable String ingester;
-  final SortedSet<Feed> started = new TreeSet<>();
-  final SortedSet<Feed> stopped = new TreeSet<>();
-  final RequestMemory requests = new RequestMemory();
+  final SortedSet<Feed> startedFeeds = new TreeSet<>();
+  final SortedSet<Feed> stoppedFeeds = new TreeSet<>();
+  final AppliedRequests requests = new AppliedRequests();
   final Deque<TableMark> marks = new ArrayDeque<>();
 
   /**
    * The digest of each farm, table and map at the newest checkpoint that this member applied
    * itself. Null after loading a snapshot.
    */
-  @Nullable MarkedScopes marked;
+  @Nullable MarkedScopes lastMarkScopes;
 
-  Scopes scopes = new Scopes();
+  RecordsByScope scopes = new RecordsByScope();
 
   /** The staged records of a backup restore, or null if no restore is in progress. */
-  @Nullable Restoring restoring;
+  @Nullable StagedRestore restoring;
 
   /**
    * The codes of the optional log formats used so far; see {@link io.ssyncd.log.EntryCodec}. A
@@ -65,18 +65,18 @@ final class TableState {
     if (entry instanceof Entry.Batch batch) {
       return apply(batch);
     } else if (entry instanceof Entry.Open open) {
-      return once(index, open.request(), () -> open(index, open.ingester()));
+      return applyOnce(index, open.request(), () -> startEpoch(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
-      return once(index, command.request(), () -> execute(command.operation()));
+      return applyOnce(index, command.request(), () -> execute(command.operation()));
     } else if (entry instanceof Entry.Restore restore) {
       return apply(index, restore);
     } else if (entry instanceof Entry.Purge purge) {
       purge.deletes().forEach(scopes::apply);
       return Outcome.APPLIED;
     } else if (entry instanceof Entry.Service service) {
-      return service(service.service()).apply(index, atMs, service.content().toArray());
+      return requireStateMachine(service.service()).apply(index, atMs, service.content().toArray());
     }
-    mark(((Entry.Mark) entry).request(), index);
+    saveDigestCheckpoint(((Entry.Mark) entry).request(), index);
     return Outcome.APPLIED;
   }
 
@@ -84,7 +84,7 @@ final class TableState {
    * Returns the state machine with the given code. An unknown code throws an exception that halts
    * this member, because skipping the entry would make the state diverge.
    */
-  StateMachine service(int code) {
+  StateMachine requireStateMachine(int code) {
     StateMachine service = services.get(code);
     if (service == null) {
       throw new UnsupportedEntryException("the log entry is for the unknown state machine " + code);
@@ -111,8 +111,8 @@ final class TableState {
 
   private Outcome apply(long index, Entry.Restore restore) {
     UUID request = restore.request();
-    Restoring under = restoring;
-    boolean known = under != null && under.request().equals(request);
+    StagedRestore staged = restoring;
+    boolean known = staged != null && staged.request().equals(request);
     if (requests.find(request) != null) {
       return Outcome.DUPLICATE;
     }
@@ -121,20 +121,20 @@ final class TableState {
       if (known) {
         return Outcome.DUPLICATE;
       }
-      restoring = new Restoring(request, begin.savedAtMs());
+      restoring = new StagedRestore(request, begin.savedAtMs());
       return Outcome.APPLIED;
     }
-    if (!known || under == null) {
+    if (!known || staged == null) {
       return Outcome.STALE_EPOCH;
     }
     if (step instanceof Entry.RestoreStep.Part part) {
-      return under.add(part);
+      return staged.add(part);
     }
     if (step instanceof Entry.RestoreStep.End end) {
-      if (!under.isWhole(end)) {
+      if (!staged.isComplete(end)) {
         return Outcome.GAP;
       }
-      scopes = under.replacing(scopes);
+      scopes = staged.mergeWithLiveRecords(scopes);
       // End the epoch, so that batches that the leader collected before the restore are rejected as
       // stale.
       epoch = index;
@@ -142,32 +142,32 @@ final class TableState {
       ingester = null;
     }
     restoring = null;
-    requests.remember(request, new RequestMemory.Remembered(index, Outcome.APPLIED));
+    requests.remember(request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
     return Outcome.APPLIED;
   }
 
-  private Outcome once(long index, UUID request, Runnable effect) {
+  private Outcome applyOnce(long index, UUID request, Runnable effect) {
     if (requests.find(request) != null) {
       return Outcome.DUPLICATE;
     }
     effect.run();
-    requests.remember(request, new RequestMemory.Remembered(index, Outcome.APPLIED));
+    requests.remember(request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
     return Outcome.APPLIED;
   }
 
-  private void open(long index, String by) {
+  private void startEpoch(long index, String newIngester) {
     epoch = index;
     sequence = 0;
-    ingester = by;
+    ingester = newIngester;
   }
 
   private void execute(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start) {
-      started.add(start.feed());
-      stopped.remove(start.feed());
+      startedFeeds.add(start.feed());
+      stoppedFeeds.remove(start.feed());
     } else if (operation instanceof Entry.Operation.StopFeed stop) {
-      stopped.add(stop.feed());
-      started.remove(stop.feed());
+      stoppedFeeds.add(stop.feed());
+      startedFeeds.remove(stop.feed());
     } else if (operation instanceof Entry.Operation.Clear clear) {
       Scope scope = clear.scope();
       if (scope != null) {
@@ -178,12 +178,12 @@ final class TableState {
     }
   }
 
-  private void mark(UUID request, long index) {
+  private void saveDigestCheckpoint(UUID request, long index) {
     if (marks.size() == MAX_MARKS) {
       marks.removeFirst();
     }
-    marks.addLast(new TableMark(request, index, TableDigest.text(digest())));
-    marked = new MarkedScopes(index, scopes.marked());
+    marks.addLast(new TableMark(request, index, TableDigest.toHex(digest())));
+    lastMarkScopes = new MarkedScopes(index, scopes.summarizeScopes());
   }
 
   /**
@@ -192,23 +192,23 @@ final class TableState {
    * would otherwise persist after the state was repaired.
    */
   long digest() {
-    Restoring under = restoring;
-    long sum = scopes.sum() + requests.sum() + digestOfTheRest();
+    StagedRestore staged = restoring;
+    long sum = scopes.hashSum() + requests.hashSum() + metadataDigest();
     for (int form : forms) {
       StateMachine service = services.get(form);
       long state = service == null ? 0 : service.stateDigest();
-      byte[] its = ByteBuffer.allocate(Long.BYTES).putLong(state).array();
-      sum += TableDigest.hash(form, its, its.length);
+      byte[] encodedDigest = ByteBuffer.allocate(Long.BYTES).putLong(state).array();
+      sum += TableDigest.hash(form, encodedDigest, encodedDigest.length);
     }
-    return under == null ? sum : sum + under.digest();
+    return staged == null ? sum : sum + staged.digest();
   }
 
-  private long digestOfTheRest() {
+  private long metadataDigest() {
     StringBuilder text = new StringBuilder();
     text.append(ingester == null ? "-" : ingester.length() + " " + ingester);
     // NUL is a safe separator, because feed names cannot contain it.
-    started.forEach(feed -> text.append("\0+").append(feed));
-    stopped.forEach(feed -> text.append("\0-").append(feed));
+    startedFeeds.forEach(feed -> text.append("\0+").append(feed));
+    stoppedFeeds.forEach(feed -> text.append("\0-").append(feed));
     byte[] utf8 = text.toString().getBytes(StandardCharsets.UTF_8);
     ByteBuffer bytes = ByteBuffer.allocate(16 + utf8.length);
     bytes.putLong(epoch).putLong(sequence).put(utf8);

@@ -24,7 +24,8 @@ class AddressRangeTest {
     "fd00::/8, fe80::1, false",
     "2001:db8::1/128, 2001:db8::1, true"
   })
-  void contains(String range, String address, boolean inside) throws Exception {
+  void containsOnlyAddressesInsideTheRange(String range, String address, boolean inside)
+      throws Exception {
     assertThat(AddressRange.parse(range).contains(InetAddress.getByName(address)))
         .isEqualTo(inside);
   }
@@ -32,7 +33,7 @@ class AddressRangeTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"", "lb1", "10.0.0.0/33", "10.0.0.0/-1", "10.0.0.0/", "10.0.0/a", "/8", "::/129"})
-  void whatIsNoneIsRefusedByName(String text) {
+  void rejectsInvalidAddressRange(String text) {
     assertThatIllegalArgumentException().isThrownBy(() -> AddressRange.parse(text));
   }
 

@@ -26,7 +26,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void whenABoundIsReached_thenTheMutationIsNotTaken() {
+  void rejectsMutationWhenBatchIsFull() {
     BatchBuilder builder = new BatchBuilder(EntryCodec.MAX_ENTRY_BYTES, 2);
     Mutation clear = new Mutation.ClearScope(Scope.farm("f1"));
     assertThat(builder.add(clear)).isTrue();
@@ -38,7 +38,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void aScopeIsWrittenOnce() {
+  void encodesRepeatedScopeNameOnlyOnce() {
     BatchBuilder builder = new BatchBuilder();
     Mutation clear = new Mutation.ClearScope(Scope.table("t".repeat(Scope.MAX_TABLE_BYTES)));
     builder.add(clear);
@@ -48,7 +48,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void moreScopesThanABatchHoldsAreNotTaken() throws Exception {
+  void rejectsScopesBeyondTheBatchLimit() throws Exception {
     BatchBuilder builder = new BatchBuilder();
     int taken = 0;
     while (builder.add(new Mutation.ClearScope(Scope.table("T" + taken)))) {
@@ -59,7 +59,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void aFarmWithoutALawfulNameIsRefusedAndNothingIsTaken() {
+  void rejectsTooLongFarmNameAndLeavesBatchEmpty() {
     BatchBuilder builder = new BatchBuilder();
     HttpKey key = new HttpKey("f".repeat(27), 0, 0, Bytes.utf8("k"));
     assertThatThrownBy(() -> builder.add(new Mutation.Delete(key)))
@@ -70,7 +70,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void whenCleared_thenItIsAsNew() throws Exception {
+  void clearResetsBuilderToEmptyState() throws Exception {
     BatchBuilder builder = new BatchBuilder();
     builder.add(new Mutation.ClearScope(Scope.farm("f1")));
     builder.clear();

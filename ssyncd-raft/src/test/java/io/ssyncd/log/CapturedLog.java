@@ -13,11 +13,11 @@ import org.slf4j.LoggerFactory;
 public final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
   private final List<ILoggingEvent> events = new CopyOnWriteArrayList<>();
   private final Logger logger;
-  private final @Nullable Level before;
+  private final @Nullable Level originalLevel;
 
   private CapturedLog(Logger logger) {
     this.logger = logger;
-    this.before = logger.getLevel();
+    this.originalLevel = logger.getLevel();
   }
 
   /** Starts to collect. */
@@ -30,7 +30,7 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
   }
 
   /** Returns the messages of one level, oldest first. */
-  public List<String> at(Level level) {
+  public List<String> messagesAt(Level level) {
     return events.stream()
         .filter(event -> event.getLevel().equals(level))
         .map(ILoggingEvent::getFormattedMessage)
@@ -45,6 +45,6 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
   @Override
   public void close() {
     logger.detachAppender(this);
-    logger.setLevel(before);
+    logger.setLevel(originalLevel);
   }
 }

@@ -3,17 +3,17 @@ package io.ssyncd.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.session.Allocated;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Drawn;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RandomRecords;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.ThreadAllocations;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -30,7 +30,7 @@ class EntryCodecTest {
   private static final UUID REQUEST = new UUID(0x0123_4567_89AB_CDEFL, -1);
 
   static List<Entry> samples() {
-    Drawn drawn = Drawn.spread();
+    RandomRecords drawn = RandomRecords.spread();
     return List.of(
         new Entry.Open("lb1", REQUEST),
         new Entry.Open("ü".repeat(127), REQUEST),
@@ -92,13 +92,13 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @MethodSource("samples")
-  void whatIsEncodedComesBack(Entry entry) throws Exception {
+  void entrySurvivesEncodeDecodeRoundTrip(Entry entry) throws Exception {
     assertThat(EntryCodec.decode(EntryCodec.encode(entry))).isEqualTo(entry);
   }
 
   @Test
-  void batchesDrawnAtRandomComeBack() throws Exception {
-    Drawn drawn = Drawn.spread();
+  void randomBatchesSurviveRoundTrip() throws Exception {
+    RandomRecords drawn = RandomRecords.spread();
     for (int round = 0; round < 200; round++) {
       BatchBuilder builder = new BatchBuilder();
       List<Mutation> taken = new ArrayList<>();
@@ -119,7 +119,7 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @ValueSource(longs = {255, 256, 300, 65_536, 0x8000_0000L, 0xFFFF_FFFFL})
-  void defect3_idsAreNotCutTo8Bits(long id) throws Exception {
+  void idsAreNotTruncatedTo8Bits(long id) throws Exception {
     HttpSession session = http(id, "k");
     Entry decoded = EntryCodec.decode(EntryCodec.encode(batch(new Mutation.Put(session))));
     HttpSession got =
@@ -142,14 +142,14 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @MethodSource("samples")
-  void everyFlippedBitIsAnEntryOrOneOfTheTwoErrors(Entry entry) {
+  void flippedBitDecodesOrThrowsMalformedOrUnsupported(Entry entry) {
     flipEach(entry, IntStream.range(0, 8).map(bit -> 1 << bit));
   }
 
   @Tag("share-3")
   @ParameterizedTest
   @MethodSource("samples")
-  void everyOtherByteIsAnEntryOrOneOfTheTwoErrors(Entry entry) {
+  void corruptedByteDecodesOrThrowsMalformedOrUnsupported(Entry entry) {
     flipEach(entry, IntStream.range(1, 256));
   }
 
@@ -166,21 +166,21 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @MethodSource("samples")
-  void noLengthMakesTheDecoderAllocateMoreThanIsThere(Entry entry) {
+  void corruptLengthFieldDoesNotCauseLargeAllocation(Entry entry) {
     byte[] bytes = EntryCodec.encode(entry);
     for (int at = 0; at < bytes.length; at++) {
       byte[] flipped = bytes.clone();
       flipped[at] = (byte) 0xFF;
       decodeOrRefuse(flipped); // The first time pays for classes and messages.
-      long before = Allocated.bytes();
+      long before = ThreadAllocations.bytes();
       decodeOrRefuse(flipped);
-      assertThat(Allocated.bytes() - before).isLessThan(64 * 1024);
+      assertThat(ThreadAllocations.bytes() - before).isLessThan(64 * 1024);
     }
   }
 
   @Test
-  void noiseIsRefused() {
-    Drawn drawn = Drawn.spread();
+  void randomBytesDecodeOrFailWithCodecException() {
+    RandomRecords drawn = RandomRecords.spread();
     for (int i = 0; i < 50_000; i++) {
       byte[] noise = drawn.bytes(drawn.below(100)).toArray();
       if (noise.length > 2 && drawn.below(4) > 0) {
@@ -206,7 +206,7 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @MethodSource("samples")
-  void bytesLeftOverAreMalformed(Entry entry) {
+  void trailingBytesAreMalformed(Entry entry) {
     byte[] bytes = EntryCodec.encode(entry);
     assertThatThrownBy(() -> EntryCodec.decode(Arrays.copyOf(bytes, bytes.length + 1)))
         .isInstanceOfSatisfying(
@@ -216,7 +216,7 @@ class EntryCodecTest {
 
   /** Members of different releases read these bytes: they change only with the version. */
   @Test
-  void theBytesAreTheseAndNoOthers() {
+  void encodingMatchesGoldenBytes() {
     assertThat(hex(new Entry.Open("lb1", REQUEST)))
         .isEqualTo("0101" + "036c6231" + "0123456789abcdefffffffffffffffff");
     assertThat(hex(command(new Entry.Operation.Clear(Kind.RECENT, Scope.table("T1")))))
@@ -274,7 +274,7 @@ class EntryCodecTest {
   }
 
   @Test
-  void aPurgeHoldsDeletesAndZeros() {
+  void purgeEntryAllowsOnlyDeletesAndZeroPadding() {
     byte[] padded = EntryCodec.encode(new Entry.Purge(List.of(), 10, true));
     padded[padded.length - 1] = 1;
     assertThatThrownBy(() -> EntryCodec.decode(padded))
@@ -293,7 +293,7 @@ class EntryCodecTest {
   }
 
   @Test
-  void anEntryBeyondTheBoundIsMalformed() {
+  void oversizedEntryIsMalformed() {
     byte[] tooLong = new byte[EntryCodec.MAX_ENTRY_BYTES + 1];
     tooLong[0] = EntryCodec.VERSION;
     tooLong[1] = EntryCodec.MARK;
@@ -311,13 +311,13 @@ class EntryCodecTest {
   }
 
   @Test
-  void theReplacementCharacterIsANameLikeAnyOther() throws Exception {
+  void acceptsUnicodeReplacementCharacterInMemberName() throws Exception {
     Entry open = new Entry.Open("\uFFFD", REQUEST);
     assertThat(EntryCodec.decode(EntryCodec.encode(open))).isEqualTo(open);
   }
 
   @Test
-  void whatIsBeyondABoundIsNotEncoded() {
+  void encodeRejectsInvalidOrOversizedFields() {
     List<Mutation> tooMany =
         java.util.Collections.nCopies(
             EntryCodec.MAX_MUTATIONS + 1, new Mutation.ClearScope(Scope.farm("f1")));

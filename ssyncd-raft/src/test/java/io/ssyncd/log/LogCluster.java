@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 
 /** Members of one log in this JVM, on a loopback network of its own. */
 public final class LogCluster implements AutoCloseable {
-  public static final Duration PATIENCE = Duration.ofSeconds(45);
+  public static final Duration TIMEOUT = Duration.ofSeconds(45);
 
   private final LoopbackNetwork network = LoopbackNetwork.unused();
   private final Path directory;
@@ -37,14 +37,14 @@ public final class LogCluster implements AutoCloseable {
   public record Node(
       String name, ReplicatedLog log, RecordingMachine machine, RecordingListener listener) {
     public Committed propose(String entry) throws Exception {
-      return proposal(entry).get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      return proposeAsync(entry).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
 
-    public CompletableFuture<Committed> proposal(String entry) {
+    public CompletableFuture<Committed> proposeAsync(String entry) {
       return log.propose(entry.getBytes(StandardCharsets.UTF_8));
     }
 
-    public boolean leads() {
+    public boolean isLeader() {
       return log.status().role() == Role.LEADER;
     }
   }
@@ -55,7 +55,7 @@ public final class LogCluster implements AutoCloseable {
     try (LogCursor cursor = log.read()) {
       LogSlice slice;
       do {
-        slice = cursor.next().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        slice = cursor.next().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         all.addAll(slice.entries());
       } while (!slice.end());
     }
@@ -65,7 +65,7 @@ public final class LogCluster implements AutoCloseable {
   /** Where a log begins. */
   static long firstIndex(ReplicatedLog log) throws Exception {
     try (LogCursor cursor = log.read()) {
-      return cursor.next().get(PATIENCE.toSeconds(), TimeUnit.SECONDS).begin();
+      return cursor.next().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS).begin();
     }
   }
 
@@ -99,7 +99,7 @@ public final class LogCluster implements AutoCloseable {
   }
 
   /** A member that the others' configurations do not name; its own names it and some of them. */
-  public LogConfig newcomer(String name, String... seeds) {
+  public LogConfig newMemberConfig(String name, String... seeds) {
     SortedMap<String, LogConfig.MemberAddress> known = new TreeMap<>();
     known.put(
         name,
@@ -176,14 +176,14 @@ public final class LogCluster implements AutoCloseable {
 
   public Node leader() {
     await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> all().stream().filter(LogCluster::inOffice).count() == 1);
-    return all().stream().filter(LogCluster::inOffice).findFirst().orElseThrow();
+        .until(() -> all().stream().filter(LogCluster::isLeaderWithQuorum).count() == 1);
+    return all().stream().filter(LogCluster::isLeaderWithQuorum).findFirst().orElseThrow();
   }
 
-  private static boolean inOffice(Node node) {
-    return node.leads() && node.log().status().quorum();
+  private static boolean isLeaderWithQuorum(Node node) {
+    return node.isLeader() && node.log().status().quorum();
   }
 
   public List<Node> followers() {
@@ -200,9 +200,9 @@ public final class LogCluster implements AutoCloseable {
   }
 
   /** Waits until all members have applied as much as the one that has most, and agree. */
-  public void awaitEqual() {
+  public void awaitConvergence() {
     await()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(10))
         .until(() -> all().stream().map(node -> node.machine().all()).distinct().count() == 1);
   }

@@ -28,7 +28,7 @@ public final class LoopbackCluster implements AutoCloseable {
   private final Map<String, List<Runnable>> held = new HashMap<>();
   private final Map<String, Integer> unanswered = new HashMap<>();
   private final Map<String, Integer> lost = new HashMap<>();
-  private final Map<String, Integer> lies = new HashMap<>();
+  private final Map<String, Integer> falseAcknowledgements = new HashMap<>();
   private final Map<String, Integer> garbled = new HashMap<>();
   private final Map<String, ClockOffset> clocks = new HashMap<>();
   private final List<String> transfers = new ArrayList<>();
@@ -68,11 +68,11 @@ public final class LoopbackCluster implements AutoCloseable {
   public synchronized void elect(String name) {
     term++;
     leader = name;
-    tellAll();
+    announceLeader();
   }
 
   /** From now on all others take a member's clock for so far ahead of their own. */
-  public synchronized void clock(String name, Duration ahead) {
+  public synchronized void setClockOffset(String name, Duration ahead) {
     clocks.put(name, new ClockOffset(ahead, Duration.ofMillis(1)));
   }
 
@@ -80,7 +80,7 @@ public final class LoopbackCluster implements AutoCloseable {
   public synchronized void depose() {
     term++;
     leader = null;
-    tellAll();
+    announceLeader();
   }
 
   /** A member neither hears nor is heard. */
@@ -91,7 +91,7 @@ public final class LoopbackCluster implements AutoCloseable {
   /** It hears and is heard again, and learns what it missed. */
   public synchronized void heal(String name) {
     cut.remove(name);
-    tellAll();
+    announceLeader();
     deliver();
   }
 
@@ -109,12 +109,12 @@ public final class LoopbackCluster implements AutoCloseable {
   }
 
   /** How many proposals of a member wait. */
-  public synchronized int heldBy(String name) {
+  public synchronized int heldProposalCount(String name) {
     return held.getOrDefault(name, List.of()).size();
   }
 
   /** A member's next proposals are committed, but it is told that nobody knows. */
-  public synchronized void loseAnswers(String name, int count) {
+  public synchronized void dropResponses(String name, int count) {
     unanswered.put(name, count);
   }
 
@@ -124,12 +124,12 @@ public final class LoopbackCluster implements AutoCloseable {
   }
 
   /** A member's next proposals are not committed, but it is told that they are: a broken log. */
-  public synchronized void lie(String name, int count) {
-    lies.put(name, count);
+  public synchronized void acknowledgeWithoutCommitting(String name, int count) {
+    falseAcknowledgements.put(name, count);
   }
 
   /** A member's next entries reach its table as garbage: a bad disk, or a bug. */
-  public synchronized void garble(String name, int count) {
+  public synchronized void corruptEntries(String name, int count) {
     garbled.put(name, count);
   }
 
@@ -173,7 +173,7 @@ public final class LoopbackCluster implements AutoCloseable {
 
   synchronized void join(LoopbackLog log) {
     open.put(log.name(), log);
-    tellAll();
+    announceLeader();
     deliver();
   }
 
@@ -183,24 +183,24 @@ public final class LoopbackCluster implements AutoCloseable {
     }
     open.remove(log.name());
     if (log.name().equals(leader)) {
-      String heir =
+      String successor =
           open.keySet().stream()
               .filter(name -> !cut.contains(name) && !addresses.get(name).witness())
               .sorted()
               .findFirst()
               .orElse(null);
-      if (heir == null) {
+      if (successor == null) {
         depose();
       } else {
-        elect(heir);
+        elect(successor);
       }
     }
   }
 
-  private void tellAll() {
+  private void announceLeader() {
     for (LoopbackLog log : open.values()) {
       if (!cut.contains(log.name())) {
-        log.hear(leader, term);
+        log.onLeaderChanged(leader, term);
       }
     }
   }
@@ -238,7 +238,7 @@ public final class LoopbackCluster implements AutoCloseable {
       answer.completeExceptionally(new LogUnavailableException("no majority"));
     } else if (take(lost, log.name())) {
       answer.completeExceptionally(new LogUnavailableException("lost, and not committed"));
-    } else if (take(lies, log.name())) {
+    } else if (take(falseAcknowledgements, log.name())) {
       answer.complete(new Committed(entries.size(), Outcome.APPLIED));
     } else if (take(unanswered, log.name())) {
       commit(log, entry, new CompletableFuture<>());
@@ -307,7 +307,7 @@ public final class LoopbackCluster implements AutoCloseable {
   }
 
   /** The log of a member that is in reach; null if it is not. */
-  synchronized @Nullable LoopbackLog reached(String asker, String member) {
+  synchronized @Nullable LoopbackLog reachableLog(String asker, String member) {
     return cut.contains(asker) || cut.contains(member) ? null : open.get(member);
   }
 

@@ -32,7 +32,7 @@ public final class LoopbackLog implements ReplicatedLog {
 
   private volatile @Nullable Questions questions;
   private boolean heard;
-  private volatile Comparator<LogMember> merit = Comparator.comparing(LogMember::name);
+  private volatile Comparator<LogMember> successorOrder = Comparator.comparing(LogMember::name);
 
   LoopbackLog(LoopbackCluster cluster, String name) {
     this.cluster = cluster;
@@ -66,10 +66,10 @@ public final class LoopbackLog implements ReplicatedLog {
     cluster.join(this);
   }
 
-  void hear(@Nullable String newLeader, long newTerm) {
+  void onLeaderChanged(@Nullable String newLeader, long newTerm) {
     Role next =
         name.equals(newLeader) ? Role.LEADER : newLeader == null ? Role.CANDIDATE : Role.FOLLOWER;
-    boolean roleNews = !heard || next != role || next == Role.LEADER && newTerm != term;
+    boolean roleChanged = !heard || next != role || next == Role.LEADER && newTerm != term;
     heard = true;
     role = next;
     leader = newLeader;
@@ -77,7 +77,7 @@ public final class LoopbackLog implements ReplicatedLog {
     run(
         announcer,
         () -> {
-          if (roleNews) {
+          if (roleChanged) {
             listener.roleChanged(next, newTerm);
           }
           listener.leaderChanged(newLeader, newTerm);
@@ -92,12 +92,12 @@ public final class LoopbackLog implements ReplicatedLog {
 
   @Override
   public void preferHeirs(Comparator<LogMember> newMerit) {
-    merit = newMerit;
+    successorOrder = newMerit;
   }
 
   /** The order in which it was told to prefer heirs, the best last. */
-  public Comparator<LogMember> merit() {
-    return merit;
+  public Comparator<LogMember> successorOrder() {
+    return successorOrder;
   }
 
   void await(long index, CompletableFuture<Committed> answer) {
@@ -243,7 +243,7 @@ public final class LoopbackLog implements ReplicatedLog {
     if (question.length > MAX_TALK_BYTES) {
       throw new IllegalArgumentException("a question of " + question.length + " bytes");
     }
-    LoopbackLog other = cluster.reached(name, member);
+    LoopbackLog other = cluster.reachableLog(name, member);
     Questions by = other == null ? null : other.questions;
     if (ended || by == null) {
       return CompletableFuture.failedFuture(new LogUnavailableException(member + " is away"));

@@ -39,7 +39,7 @@ public abstract class MembersContract {
 
   private static void awaitVoters(LogCluster cluster, String... names) {
     await()
-        .atMost(LogCluster.PATIENCE)
+        .atMost(LogCluster.TIMEOUT)
         .untilAsserted(
             () -> {
               for (Node node : cluster.all()) {
@@ -55,14 +55,14 @@ public abstract class MembersContract {
   }
 
   @Test
-  void aNewMemberThatKnowsOneOtherFillsItselfAndVotes() throws Exception {
+  void newMemberWithOneSeedCatchesUpAndBecomesVoter() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       proposeMany(cluster, "before ", 50);
-      LogConfig newcomer = cluster.newcomer("m4", "m2");
+      LogConfig newcomer = cluster.newMemberConfig("m4", "m2");
       add(cluster.followers().get(0), newcomer);
       proposeMany(cluster, "meanwhile ", 10);
       Node fourth = cluster.start(newcomer);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(fourth.machine().size()).isEqualTo(60);
       awaitVoters(cluster, "m1", "m2", "m3", "m4");
       for (Node node : cluster.all()) {
@@ -82,7 +82,7 @@ public abstract class MembersContract {
   }
 
   @Test
-  void aNewMemberFillsItselfFromASnapshot() throws Exception {
+  void newMemberCatchesUpFromSnapshot() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       for (int i = 0; i < 30; i++) {
         cluster.leader().propose("x".repeat(100_000) + i);
@@ -90,23 +90,23 @@ public abstract class MembersContract {
       for (Node node : cluster.all()) {
         node.log().snapshot().get(20, TimeUnit.SECONDS);
       }
-      LogConfig newcomer = cluster.newcomer("m4", "m1", "m2", "m3");
+      LogConfig newcomer = cluster.newMemberConfig("m4", "m1", "m2", "m3");
       add(cluster.leader(), newcomer);
       Node fourth = cluster.start(newcomer);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(fourth.machine().size()).isEqualTo(30);
       awaitVoters(cluster, "m1", "m2", "m3", "m4");
     }
   }
 
   @Test
-  void aMemberThatWasNotAddedSaysSoAndDisturbsNobodyUntilItIs() throws Exception {
+  void unaddedMemberReportsItIsNoMemberAndDoesNotDisruptCluster() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       cluster.leader().propose("one");
       final long term = cluster.leader().log().status().term();
-      LogConfig newcomer = cluster.newcomer("m4", "m1", "m2", "m3");
+      LogConfig newcomer = cluster.newMemberConfig("m4", "m1", "m2", "m3");
       Node stranger = cluster.start(newcomer);
-      await().atMost(LogCluster.PATIENCE).until(() -> stranger.log().outside() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> stranger.log().outside() != null);
       assertThat(stranger.log().outside())
           .contains("ssyncdctl member add m4 " + newcomer.self().text());
       assertThat(stranger.log().status().quorum()).isFalse();
@@ -118,13 +118,13 @@ public abstract class MembersContract {
 
       add(cluster.leader(), newcomer);
       awaitVoters(cluster, "m1", "m2", "m3", "m4");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(stranger.log().outside()).isNull();
     }
   }
 
   @Test
-  void aDeadMemberIsReplacedByAnEmptyOneOfItsName() throws Exception {
+  void deadMemberCanBeReplacedByEmptyMemberWithSameName() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       proposeMany(cluster, "before ", 20);
       String dead = cluster.followers().get(0).name();
@@ -135,20 +135,20 @@ public abstract class MembersContract {
       Node asked = cluster.leader();
       asked.log().addMember(dead, cluster.config(dead).self()).get(15, TimeUnit.SECONDS);
       Node back = cluster.start(dead);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(back.machine().size()).isEqualTo(40);
       awaitVoters(cluster, "m1", "m2", "m3");
     }
   }
 
   @Test
-  void aMemberThatLostItsDirectoryIsFilledAgain() throws Exception {
+  void memberCatchesUpAfterLosingItsDataDirectory() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       String away = cluster.followers().get(0).name();
       for (int i = 0; i < 30; i++) {
         cluster.leader().propose("x".repeat(100_000) + i);
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       for (Node node : cluster.all()) {
         node.log().snapshot().get(20, TimeUnit.SECONDS);
       }
@@ -158,7 +158,7 @@ public abstract class MembersContract {
         cluster.wipe(away);
         cluster.leader().propose("round " + round);
         cluster.start(away);
-        cluster.awaitEqual();
+        cluster.awaitConvergence();
         assertThat(cluster.node(away).machine().size()).isEqualTo(31 + round);
       }
       assertThat(cluster.node(away).propose("of its own").outcome()).isEqualTo(Outcome.APPLIED);
@@ -167,39 +167,41 @@ public abstract class MembersContract {
   }
 
   @Test
-  void aLiveMemberThatIsRemovedSaysSoAndTheRestGoesOn() throws Exception {
+  void removedMemberReportsRemovalAndClusterKeepsCommitting() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node gone = cluster.followers().get(0);
       remove(gone, gone.name());
-      await().atMost(LogCluster.PATIENCE).until(() -> gone.log().outside() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> gone.log().outside() != null);
       assertThat(gone.log().outside()).contains("member add " + gone.name());
       final long term = cluster.leader().log().status().term();
       proposeMany(cluster, "without it ", 20);
-      await().atMost(LogCluster.PATIENCE).until(() -> !gone.log().status().quorum());
+      await().atMost(LogCluster.TIMEOUT).until(() -> !gone.log().status().quorum());
       assertThat(cluster.leader().log().status().term()).isEqualTo(term);
       assertThat(gone.machine().size()).isZero();
       // With what it has it may come back.
       cluster.leader().log().addMember(gone.name(), cluster.config(gone.name()).self()).get();
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       awaitVoters(cluster, "m1", "m2", "m3");
     }
   }
 
   @Test
-  void aLeaderThatIsRemovedHandsOnFirst() throws Exception {
+  void removedLeaderTransfersLeadershipFirst() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       old.propose("one");
       remove(old, old.name());
-      await().atMost(LogCluster.PATIENCE).until(() -> old.log().outside() != null && !old.leads());
+      await()
+          .atMost(LogCluster.TIMEOUT)
+          .until(() -> old.log().outside() != null && !old.isLeader());
       cluster.kill(old.name());
       assertThat(cluster.leader().propose("two").outcome()).isEqualTo(Outcome.APPLIED);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 
   @Test
-  void whatCannotBeIsRefusedByName() throws Exception {
+  void rejectsInvalidMembershipChangesWithReason() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node asked = cluster.followers().get(0);
       assertThatThrownBy(() -> remove(asked, "nobody"))
@@ -219,7 +221,7 @@ public abstract class MembersContract {
       cluster.kill(dead);
       Node leader = cluster.leader();
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   leader.log().members().stream()
@@ -241,10 +243,10 @@ public abstract class MembersContract {
   }
 
   @Test
-  void oneChangeAtATime() throws Exception {
+  void allowsOnlyOneMembershipChangeAtATime() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
-      LogConfig fourth = cluster.newcomer("m4", "m1");
-      LogConfig fifth = cluster.newcomer("m5", "m1");
+      LogConfig fourth = cluster.newMemberConfig("m4", "m1");
+      LogConfig fifth = cluster.newMemberConfig("m5", "m1");
       add(cluster.leader(), fourth);
       add(cluster.leader(), fourth);
       assertThatThrownBy(() -> add(cluster.leader(), fifth))
@@ -259,9 +261,9 @@ public abstract class MembersContract {
   }
 
   @Test
-  void membersOutliveARestartAndAStaleConfiguration() throws Exception {
+  void membershipSurvivesRestartWithStaleConfiguration() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
-      LogConfig newcomer = cluster.newcomer("m4", "m1");
+      LogConfig newcomer = cluster.newMemberConfig("m4", "m1");
       add(cluster.leader(), newcomer);
       cluster.start(newcomer);
       awaitVoters(cluster, "m1", "m2", "m3", "m4");
@@ -269,7 +271,7 @@ public abstract class MembersContract {
       cluster.kill("m3");
       awaitVoters(cluster, "m1", "m2", "m4");
       cluster.leader().propose("one");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       cluster.node("m1").log().snapshot().get(20, TimeUnit.SECONDS);
       for (String name : List.of("m1", "m2", "m4")) {
         cluster.kill(name);
@@ -280,7 +282,7 @@ public abstract class MembersContract {
       cluster.start(newcomer);
       awaitVoters(cluster, "m1", "m2", "m4");
       cluster.leader().propose("two");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 
@@ -288,15 +290,15 @@ public abstract class MembersContract {
   void aMemberThatWasDownLearnsTheNewAddressOfAnother() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       cluster.leader().propose("one");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       String down = cluster.followers().get(0).name();
       String moving = cluster.followers().get(1).name();
       cluster.kill(down);
-      LogConfig.MemberAddress elsewhere = cluster.newcomer("elsewhere").self();
+      LogConfig.MemberAddress elsewhere = cluster.newMemberConfig("elsewhere").self();
       cluster.leader().log().addMember(moving, elsewhere).get(15, TimeUnit.SECONDS);
       Node back = cluster.start(down);
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .untilAsserted(
               () ->
                   assertThat(back.log().members())
@@ -307,9 +309,9 @@ public abstract class MembersContract {
   }
 
   @Test
-  void aWitnessIsOneToAll() throws Exception {
+  void allMembersSeeAddedWitnessAsWitness() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
-      LogConfig newcomer = cluster.newcomer("w1", "m1");
+      LogConfig newcomer = cluster.newMemberConfig("w1", "m1");
       LogConfig.MemberAddress witness =
           new LogConfig.MemberAddress(newcomer.self().host(), newcomer.self().port(), true);
       cluster.leader().log().addMember("w1", witness).get(15, TimeUnit.SECONDS);

@@ -16,7 +16,7 @@ class MinuteRationTest {
 
   /** An instance that keepalived sends from state to state filled the log. */
   @Test
-  void theLogOfWhatHappensAllTheTimeIsBounded() {
+  void limitsLogLinesPerMinuteAndCountsSuppressedOnes() {
     assertThat(at(Duration.ZERO)).hasValue(0);
     assertThat(at(Duration.ofSeconds(1))).hasValue(0);
     for (int i = 0; i < 1_000; i++) {

@@ -29,7 +29,7 @@ class OwnFilesTest {
   }
 
   @Test
-  void anOpenDirectoryIsClosedWithItsFilesAndNothingThatLinksLeadTo() throws IOException {
+  void restrictsDirectoryAndFilesToOwnerWithoutFollowingInnerSymlinks() throws IOException {
     Path file = with("rw-rw-rw-", Files.createFile(directory.resolve("a")));
     Path script = with("rwxr-xr-x", Files.createFile(directory.resolve("b")));
     Path outside = with("rw-r--r--", Files.createFile(temporary.resolve("c")));
@@ -45,7 +45,7 @@ class OwnFilesTest {
 
   /** Closing /var/lib would end every other daemon of the host. */
   @Test
-  void aDirectoryInWhichOthersHaveSomethingStaysAsItIs() throws IOException {
+  void leavesPermissionsOfSharedDirectoryUnchanged() throws IOException {
     Path theirs = with("rwxr-xr-x", Files.createDirectory(directory.resolve("postgresql")));
     OwnFiles.close(directory);
     assertThat(mode(directory)).isEqualTo("rwxrwxrwx");
@@ -61,7 +61,7 @@ class OwnFilesTest {
   }
 
   @Test
-  void aFileOfSomebodyElseStaysWithinHisReach() throws IOException {
+  void leavesPermissionsUnchangedIfAnotherUserOwnsAFile() throws IOException {
     assumeTrue(
         Files.getAttribute(directory, "unix:uid").equals(0),
         "SKIPPED: only root can give files away");
@@ -75,7 +75,7 @@ class OwnFilesTest {
   }
 
   @Test
-  void whatIsMadeIsTheOwnersAlone() throws IOException {
+  void createsFilesAndDirectoriesWithOwnerOnlyPermissions() throws IOException {
     Path made = temporary.resolve("x/y");
     OwnFiles.makeDirectory(made);
     OwnFiles.makeDirectory(made);

@@ -14,7 +14,7 @@ class RepeatedFailureTest {
   }
 
   @Test
-  void aTickThatAlwaysThrowsIsSaidOnceAndThenOnceAMinuteWithACount() {
+  void logsRepeatedFailureOncePerMinuteWithCount() {
     assertThat(at(Duration.ZERO)).isEqualTo(1);
     for (int i = 1; i < 1_200; i++) {
       assertThat(at(Duration.ofMillis(50L * i))).as("the %d. tick", i).isZero();
@@ -24,7 +24,7 @@ class RepeatedFailureTest {
   }
 
   @Test
-  void oneThatComesAfterACalmIsSaidAtOnce() {
+  void logsFailureImmediatelyAfterQuietPeriod() {
     assertThat(at(Duration.ZERO)).isEqualTo(1);
     assertThat(at(Duration.ofHours(1))).isEqualTo(1);
   }

@@ -42,7 +42,7 @@ public abstract class ReplicatedLogContract {
       Committed first = cluster.leader().propose("one");
       Committed second = cluster.followers().get(0).propose("two");
       assertThat(second.index()).isGreaterThan(first.index());
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       for (Node node : cluster.all()) {
         assertThat(node.machine().all())
             .containsExactly(
@@ -53,7 +53,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aMemberAnswersWhatAnotherAsksBesideTheLog() throws Exception {
+  void membersExchangeDirectRequestsOutsideTheLog() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node asked = cluster.followers().get(0);
       Node asker = cluster.followers().get(1);
@@ -87,7 +87,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void theOutcomeOfTheStateMachineComesBack() throws Exception {
+  void proposalReturnsStateMachineOutcome() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       assertThat(cluster.leader().propose("new").outcome()).isEqualTo(Outcome.APPLIED);
       assertThat(cluster.leader().propose("duplicate").outcome()).isEqualTo(Outcome.DUPLICATE);
@@ -102,20 +102,20 @@ public abstract class ReplicatedLogContract {
       List<CompletableFuture<Committed>> all = new ArrayList<>();
       List<String> expected = IntStream.range(0, 50).mapToObj(i -> "entry " + i).toList();
       Node leader = cluster.leader();
-      expected.forEach(entry -> all.add(leader.proposal(entry)));
+      expected.forEach(entry -> all.add(leader.proposeAsync(entry)));
       long last = 0;
       for (CompletableFuture<Committed> one : all) {
         long index = one.get(10, TimeUnit.SECONDS).index();
         assertThat(index).isGreaterThan(last);
         last = index;
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.leader().machine().entries()).isEqualTo(expected);
     }
   }
 
   @Test
-  void anEntryAtTheBoundIsTakenAndOneAboveIsRefused() throws Exception {
+  void acceptsEntryAtSizeLimitAndRejectsLargerOne() throws Exception {
     try (LogCluster cluster = cluster(1).startAll()) {
       ReplicatedLog log = cluster.leader().log();
       assertThat(log.maxEntryBytes()).isGreaterThan(128 * 1024);
@@ -129,12 +129,12 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void whenTooManyWaitTheNextIsRejected() throws Exception {
+  void rejectsProposalWhenQueueIsFull() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       Node alone = cluster.start("m1");
       List<CompletableFuture<Committed>> all = new ArrayList<>();
       for (int i = 0; i < ReplicatedLog.MAX_WAITING + 10; i++) {
-        all.add(alone.proposal("entry"));
+        all.add(alone.proposeAsync("entry"));
       }
       assertThatThrownBy(() -> all.get(all.size() - 1).get(1, TimeUnit.SECONDS))
           .isInstanceOf(ExecutionException.class)
@@ -145,7 +145,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aBarrierOnAFollowerSeesWhatWasAcknowledgedToTheLeader() throws Exception {
+  void followerBarrierSeesAllAcknowledgedEntries() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       Node follower = cluster.followers().get(0);
@@ -160,14 +160,14 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aBarrierOfAnEmptyLogIsDone() throws Exception {
+  void barrierCompletesOnEmptyLog() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       assertThat(cluster.followers().get(0).log().barrier().get(10, TimeUnit.SECONDS)).isZero();
     }
   }
 
   @Test
-  void whenTheLeaderDiesAnotherLeadsAndTheProposalsOfTheRestGoOn() throws Exception {
+  void proposalsContinueAfterLeaderCrash() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       List<String> acknowledged = new ArrayList<>();
@@ -182,13 +182,13 @@ public abstract class ReplicatedLogContract {
         acknowledged.add("after " + i);
       }
       assertThat(cluster.leader().name()).isNotEqualTo(old.name());
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(survivor.machine().entries()).isEqualTo(acknowledged);
     }
   }
 
   @Test
-  void whenTheLeaderIsClosedItHandsOnAndIsGone() throws Exception {
+  void closedLeaderBecomesInactiveAndAnotherMemberLeads() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       old.propose("one");
@@ -203,7 +203,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aMemberThatWasAwayCatchesUpFromTheLog() throws Exception {
+  void restartedMemberCatchesUpFromLog() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       cluster.leader().propose("with all");
       String away = cluster.followers().get(0).name();
@@ -212,18 +212,18 @@ public abstract class ReplicatedLogContract {
         cluster.leader().propose("without " + i);
       }
       Node back = cluster.start(away);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(back.machine().size()).isEqualTo(101);
     }
   }
 
   @Test
-  void whatIsStillInTheLogCanBeRead() throws Exception {
+  void cursorReadsCommittedEntriesWithTimestamps() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       long before = System.currentTimeMillis();
       cluster.leader().propose("one");
       cluster.followers().get(0).propose("two");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       for (Node node : cluster.all()) {
         List<LoggedEntry> read = LogCluster.read(node.log());
         assertThat(read)
@@ -237,7 +237,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aLogThatIsReadWhileItIsCutGoesOnFromWhereItBegins() throws Exception {
+  void cursorContinuesAtFirstRemainingEntryAfterCompaction() throws Exception {
     try (LogCluster cluster = cluster(1).startAll()) {
       Node node = cluster.leader();
       String large = "x".repeat(100_000);
@@ -251,7 +251,7 @@ public abstract class ReplicatedLogContract {
         node.log().snapshot().get(20, TimeUnit.SECONDS);
         node.propose("after");
         await()
-            .atMost(LogCluster.PATIENCE)
+            .atMost(LogCluster.TIMEOUT)
             .until(() -> LogCluster.firstIndex(node.log()) > first.next());
         LogSlice next = cursor.next().get(10, TimeUnit.SECONDS);
         assertThat(next.begin()).isGreaterThan(first.next());
@@ -272,7 +272,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aMemberThatWasAwayCatchesUpFromASnapshot() throws Exception {
+  void restartedMemberCatchesUpFromSnapshot() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       String away = cluster.followers().get(0).name();
       cluster.kill(away);
@@ -286,7 +286,7 @@ public abstract class ReplicatedLogContract {
       }
       cluster.leader().propose("after");
       Node back = cluster.start(away);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(back.machine().restores()).isPositive();
       assertThat(back.machine().size()).isEqualTo(41);
       assertThat(back.propose("of the one that is back").outcome()).isEqualTo(Outcome.APPLIED);
@@ -299,12 +299,12 @@ public abstract class ReplicatedLogContract {
       for (int i = 0; i < 20; i++) {
         cluster.leader().propose("before " + i);
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       for (Node node : cluster.all()) {
         node.log().snapshot().get(20, TimeUnit.SECONDS);
       }
       cluster.leader().propose("after");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       List<RecordingMachine.Applied> before = cluster.leader().machine().all();
       cluster.names().forEach(cluster::kill);
       cluster.startAll();
@@ -318,11 +318,11 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void whenNothingHappensAllHaveAppliedWhatIsCommitted() throws Exception {
+  void idleMembersApplyAllCommittedEntries() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       cluster.leader().propose("one");
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   cluster.all().stream()
@@ -331,7 +331,7 @@ public abstract class ReplicatedLogContract {
                           .count()
                       == 1);
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   cluster.all().stream()
@@ -341,25 +341,25 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aWholeClusterThatIsRestartedKeepsEverything() throws Exception {
+  void fullClusterRestartKeepsAllEntries() throws Exception {
     List<RecordingMachine.Applied> before;
     try (LogCluster cluster = cluster(3).startAll()) {
       for (int i = 0; i < 50; i++) {
         cluster.leader().propose("entry " + i);
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       before = cluster.leader().machine().all();
       cluster.names().forEach(cluster::kill);
       cluster.startAll();
       long barrier = cluster.followers().get(0).log().barrier().get(10, TimeUnit.SECONDS);
       assertThat(barrier).isEqualTo(before.get(49).index());
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.leader().machine().all()).isEqualTo(before);
     }
   }
 
   @Test
-  void leadershipIsHandedOnByTheLeaderAndByAFollower() throws Exception {
+  void leaderAndFollowerCanBothRequestLeadershipTransfer() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node first = cluster.leader();
       Node second = cluster.followers().get(0);
@@ -384,7 +384,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aTransferToNobodyFails() throws Exception {
+  void transferToUnknownOrDeadMemberFails() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       assertThatThrownBy(() -> leader.log().transfer("nobody").get(10, TimeUnit.SECONDS))
@@ -398,14 +398,14 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aMemberAloneStartsAndSaysThatItHasNoQuorum() throws Exception {
+  void loneMemberStartsAndReportsNoQuorum() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       Node alone = cluster.start("m2");
       LogStatus status = alone.log().status();
       assertThat(status.quorum()).isFalse();
       assertThat(status.role()).isEqualTo(Role.CANDIDATE);
       assertThat(status.leader()).isNull();
-      CompletableFuture<Committed> proposal = alone.proposal("one");
+      CompletableFuture<Committed> proposal = alone.proposeAsync("one");
       CompletableFuture<Long> barrier = alone.log().barrier();
       assertThatExceptionOfType(ExecutionException.class)
           .isThrownBy(() -> proposal.get(10, TimeUnit.SECONDS))
@@ -417,7 +417,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aLeaderThatLosesItsMajorityShowsItBeforeLong() throws Exception {
+  void leaderReportsLossOfQuorumPromptly() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       leader.propose("one");
@@ -429,13 +429,13 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void theListenerHearsInOrderFromOneThread() throws Exception {
+  void listenerReceivesEventsInOrderOnOneThread() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       Node follower = cluster.followers().get(0);
       long term = leader.log().status().term();
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   leader.listener().events().contains("role LEADER " + term)
@@ -447,7 +447,7 @@ public abstract class ReplicatedLogContract {
       cluster.kill(leader.name());
       Node next = cluster.leader();
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () -> next.listener().events().contains("role LEADER " + next.log().status().term()));
       for (Node node : cluster.all()) {
@@ -464,14 +464,14 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void noticesReachTheOthersAndMembersAreShown() throws Exception {
+  void membersReceiveStatusMessagesAndReportReachability() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       for (Node node : cluster.all()) {
         node.log().publish(("notice of " + node.name()).getBytes(StandardCharsets.UTF_8));
       }
       for (Node node : cluster.all()) {
         await()
-            .atMost(LogCluster.PATIENCE)
+            .atMost(LogCluster.TIMEOUT)
             .untilAsserted(
                 () ->
                     assertThat(notices(node))
@@ -489,14 +489,14 @@ public abstract class ReplicatedLogContract {
       String away = cluster.followers().get(0).name();
       cluster.kill(away);
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   watcher.log().members().stream()
                       .noneMatch(member -> member.name().equals(away) && member.reachable()));
       cluster.start(away);
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(() -> watcher.log().members().stream().allMatch(LogMember::reachable));
     }
   }
@@ -510,7 +510,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aNoticeThatIsTooLargeIsRefused() throws Exception {
+  void rejectsOversizedMemberStatusMessage() throws Exception {
     try (LogCluster cluster = cluster(1).startAll()) {
       ReplicatedLog log = cluster.leader().log();
       assertThatIllegalArgumentException()

@@ -21,7 +21,7 @@ class SharedKeyTest {
   }
 
   @Test
-  void theSameSecretProvesTheSameWhateverEndsItsLine() throws IOException {
+  void ignoresTrailingLineEndingInKeyFile() throws IOException {
     byte[] bare = SharedKey.read(file(SECRET, "rw-------")).proof(SharedKey.part("x"));
     byte[] line = SharedKey.read(file(SECRET + "\r\n", "r--------")).proof(SharedKey.part("x"));
     byte[] other = SharedKey.read(file(SECRET + "!", "rw-------")).proof(SharedKey.part("x"));
@@ -29,14 +29,14 @@ class SharedKeyTest {
   }
 
   @Test
-  void partsAreProvedOneByOne() throws IOException {
+  void proofDependsOnBoundariesBetweenParts() throws IOException {
     SharedKey key = SharedKey.read(file(SECRET, "rw-------"));
     assertThat(key.proof(SharedKey.part("lb1"), SharedKey.part("2")))
         .isNotEqualTo(key.proof(SharedKey.part("lb"), SharedKey.part("12")));
   }
 
   @Test
-  void whatIsNoSecretIsRefusedWithoutBeingShown() throws IOException {
+  void rejectsUnsafeOrInvalidKeyFileWithoutRevealingSecret() throws IOException {
     for (String mode : new String[] {"rw-r-----", "rw----r--", "rw-rw-rw-"}) {
       Path open = file(SECRET, mode);
       assertThatIOException()
@@ -61,7 +61,7 @@ class SharedKeyTest {
   }
 
   @Test
-  void itDoesNotShowItself() throws IOException {
+  void toStringHidesSecret() throws IOException {
     assertThat(SharedKey.read(file(SECRET, "rw-------")).toString()).doesNotContain(SECRET);
   }
 }

@@ -70,14 +70,14 @@ class ClusterReadinessTest {
   }
 
   private void lead() {
-    cluster.lead("a");
-    cluster.f1("a").see(session("first", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("first", 1));
     cluster.awaitCounts(1);
   }
 
   private void addSessions() {
     for (int i = 0; i < MANY; i++) {
-      cluster.f1("a").see(session("k" + i, 1));
+      cluster.f1("a").putRecord(session("k" + i, 1));
     }
     cluster.awaitCounts(MANY + 1);
   }
@@ -112,7 +112,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aStandbyWithoutKernelRulesIsNamedEverywhereAndIsNoSuccessor() throws Exception {
+  void standbyWithoutKernelRulesIsReportedNotReadyAndRefusedAsSuccessor() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
 
@@ -186,8 +186,8 @@ class ClusterReadinessTest {
     ScriptedEndpoint proxy = cluster.f1("b");
     proxy.readiness = NO_RULES;
     proxy.unreachable = true;
-    cluster.f1("a").see(session("second", 1));
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_FAILED));
+    cluster.f1("a").putRecord(session("second", 1));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
     Readiness stillDead = Readiness.unavailable("it is still dead");
     proxy.readiness = stillDead;
     awaitOnAll("b", FARM, stillDead::equals);
@@ -203,7 +203,7 @@ class ClusterReadinessTest {
   void aLeaderThatRefillsItsProxyHandsOverToAFullStandby() throws Exception {
     start();
     addSessions();
-    await().atMost(PATIENCE).until(() -> cluster.f1("c").process.size() == MANY + 1);
+    await().atMost(PATIENCE).until(() -> cluster.f1("c").localRecords.size() == MANY + 1);
     cluster.f1("b").readiness = NO_RULES;
     awaitOnAll("b", FARM, NO_RULES::equals);
 
@@ -215,7 +215,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aKindThatIsNotEnabledOnOneMemberIsNotReady() throws Exception {
+  void memberWithRecordKindDisabledIsNotReady() throws Exception {
     start("a", List.of(F1));
     start("b", List.of(F1));
     start("c", List.of(Feed.RECENT));
@@ -225,7 +225,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aFarmOnOnlySomeHostsIsDeliberate() throws Exception {
+  void farmOnOnlySomeHostsCausesNoReadinessWarning() throws Exception {
     start("a", List.of(F1, F2));
     start("b", List.of(F1, F2));
     start("c", List.of(F2));
@@ -237,7 +237,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void writingOnPromotionAndStoppedFeedsAreDeliberate() throws Exception {
+  void writeOnPromotionAndStoppedFeedsCauseNoReadinessWarning() throws Exception {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     start();
     addSessions();
@@ -251,7 +251,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aKindThatPromotionLeavesOutIsDeliberate() throws Exception {
+  void recordKindExcludedFromPromotionCausesNoReadinessWarning() throws Exception {
     cluster.order = List.of(Kind.RECENT);
     start();
 
@@ -260,8 +260,8 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aProxyThatNeverRanOnAStandbyIsDeliberateButOneThatDiedIsNot() throws Exception {
-    cluster.tracks = false;
+  void standbyProxyIsAProblemOnlyIfItRanBefore() throws Exception {
+    cluster.usesTrackFile = false;
     ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);
     absent.unreachable = true;
     start();
@@ -274,13 +274,13 @@ class ClusterReadinessTest {
       awaitOnAll(name, FARM, NO_RULES::equals);
     }
     cluster.f1("c").unreachable = false;
-    cluster.lead("c");
+    cluster.electAndAwaitIngest("c");
     awaitOnAll("a", FARM, NO_RULES::equals);
   }
 
   @Test
-  void aProxyThatRanOnAStandbyBeforeARestartIsExpectedThere() throws Exception {
-    cluster.tracks = false;
+  void remembersAcrossRestartThatStandbyProxyShouldRun() throws Exception {
+    cluster.usesTrackFile = false;
     start();
     cluster.stop("b");
     Files.writeString(directory.resolve("b/proxies-run-on-standby"), "");
@@ -293,8 +293,8 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void leadershipGoesToAMemberThatHasTheClientsIfTheyDoNotFollow() throws Exception {
-    cluster.tracks = false;
+  void allowsHandoverToUnreadyMemberWithTrafficIfNoTrackFileIsUsed() throws Exception {
+    cluster.usesTrackFile = false;
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
     awaitOnAll("b", "recent", NO_RULES::equals);
@@ -304,13 +304,13 @@ class ClusterReadinessTest {
         .atMost(PATIENCE)
         .until(
             () -> {
-              cluster.f1("b").see(session("client", 1));
+              cluster.f1("b").putRecord(session("client", 1));
               return cluster.node("b").checkTransfer("b").verdict() == Verdict.PROCEED;
             });
   }
 
   @Test
-  void clientsAreNotHandedToAStandbyWithoutItsProxy() throws Exception {
+  void refusesHandoverToStandbyWhoseProxyIsDown() throws Exception {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     cluster.hosts.get("b").prepare(F1).unreachable = true;
     start();
@@ -320,7 +320,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aPlugInThatPredatesTheModelIsNotJudgedByItsBacklog() throws Exception {
+  void plugInWithoutReadinessSupportIsReadyDespiteBacklog() throws Exception {
     start();
     cluster.f1("b").readiness = null;
     cluster.f1("b").gate = new CountDownLatch(1);

@@ -33,8 +33,8 @@ class ClusterServiceTest {
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private volatile ClusterLink link;
     private volatile long epoch;
-    private final CompletableFuture<Void> heirReady = new CompletableFuture<>();
-    private volatile String heir = "";
+    private final CompletableFuture<Void> successorReady = new CompletableFuture<>();
+    private volatile String successor = "";
 
     @Override
     public long lag(String member) {
@@ -43,8 +43,8 @@ class ClusterServiceTest {
 
     @Override
     public CompletionStage<Void> beforeTransfer(String to) {
-      heir = to;
-      return heirReady;
+      successor = to;
+      return successorReady;
     }
 
     @Override
@@ -104,7 +104,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void itIsReplicatedOnWitnessesTooAndLeadershipWaitsForIt() throws Exception {
+  void serviceReplicatesToWitnessesAndPromotionWaitsForIt() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new Sum()));
     cluster.startAll();
@@ -130,7 +130,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void theHeirIsWhoLagsLeastAndTheServiceCanRefuseIt() throws Exception {
+  void choosesLeastLaggingSuccessorAndServiceCanVetoHandover() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new Sum()));
     cluster.startAll();
@@ -140,11 +140,13 @@ class ClusterServiceTest {
 
     await()
         .atMost(PATIENCE)
-        .until(() -> !cluster.node("a").transfer(null).isDone() && sums.get("a").heir.equals("c"));
+        .until(
+            () ->
+                !cluster.node("a").transfer(null).isDone() && sums.get("a").successor.equals("c"));
 
     assertThat(sums.get("a").link.leads()).isTrue();
     CompletableFuture<Void> handed = cluster.node("a").transfer("c");
-    sums.get("a").heirReady.completeExceptionally(new IOException("its copy is old"));
+    sums.get("a").successorReady.completeExceptionally(new IOException("its copy is old"));
     assertThat(handed)
         .failsWithin(PATIENCE)
         .withThrowableThat()
@@ -153,9 +155,9 @@ class ClusterServiceTest {
   }
 
   @Test
-  void whoLacksItIsWaitedFor() throws Exception {
+  void proposalFailsWhileAMemberLacksTheService() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
-    cluster.tuning = TestCluster.hasty();
+    cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
     cluster.services =
         name -> name.equals("c") ? List.of() : List.of(sums.computeIfAbsent(name, n -> new Sum()));
     cluster.startAll();

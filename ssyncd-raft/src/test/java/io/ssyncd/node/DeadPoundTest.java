@@ -37,10 +37,10 @@ class DeadPoundTest {
   }
 
   @Test
-  void aLeaderWhosePoundIsDeadHandsLeadershipOnAndCountsLessThanAnyOther() throws Exception {
+  void leaderWithDeadPoundHandsOverAndLowersVrrpPriority() throws Exception {
     start("a", "b", "c");
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     cluster.f1("a").unreachable = true;
     await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
@@ -54,11 +54,11 @@ class DeadPoundTest {
   }
 
   @Test
-  void aWorkerThatIsBackWithinAMomentCostsNothing() throws Exception {
+  void briefPoundOutageCausesNoHandover() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
-    cluster.tuning = TestCluster.patient(Duration.ofMinutes(10));
+    cluster.tuning = TestCluster.tuningWithStatusMaxAge(Duration.ofMinutes(10));
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.f1("a").unreachable = true;
     await().atMost(PATIENCE).until(() -> !connected("a"));
     await()
@@ -71,11 +71,11 @@ class DeadPoundTest {
 
   /** It would collect from a Pound that has no clients. */
   @Test
-  void whereNothingDrawsTheAddressLeadershipStaysWithADeadPound() throws Exception {
+  void leaderWithDeadPoundKeepsLeadershipWithoutTrackFile() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
-    cluster.tracks = false;
+    cluster.usesTrackFile = false;
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.f1("a").unreachable = true;
     await().atMost(PATIENCE).until(() -> !connected("a"));
     await().during(Duration.ofMillis(300)).until(() -> "a".equals(cluster.log.leader()));
@@ -87,9 +87,9 @@ class DeadPoundTest {
   }
 
   @Test
-  void whereBothPoundsAreDeadNothingMovesUntilOneIsBack() throws Exception {
+  void noHandoverWhileBothPoundsAreDead() throws Exception {
     start("a", "b");
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.f1("b").unreachable = true;
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("-50"));
     cluster.f1("a").unreachable = true;
@@ -107,47 +107,47 @@ class DeadPoundTest {
 
   /** A check of keepalived's own, or its end: with a strict gate no other host has the address. */
   @Test
-  void aLeaderThatKeepalivedRefusesTheAddressHandsLeadershipOnOnce() throws Exception {
+  void leaderInKeepalivedFaultStateHandsOverOnce() throws Exception {
     startStrict("a", "b");
-    say("a", "BACKUP", 103);
+    sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
-    say("a", "MASTER", 203);
+    sendKeepalivedState("a", "MASTER", 203);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).isEmpty();
 
-    say("a", "FAULT", 203);
+    sendKeepalivedState("a", "FAULT", 203);
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
     // Not -254: keepalived has to be able to report the end of its own FAULT.
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-50"));
-    assertThat(cluster.warned("a", WarningCode.VIP_REFUSED)).isTrue();
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.VIP_REFUSED));
+    assertThat(cluster.hasWarning("a", WarningCode.VIP_REFUSED)).isTrue();
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
     // Refused as well: neither is better, and leadership rests.
     await().during(Duration.ofMillis(500)).until(() -> "b".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).containsExactly("b");
 
-    say("a", "BACKUP", 53);
+    sendKeepalivedState("a", "BACKUP", 53);
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
-    await().atMost(PATIENCE).until(() -> !cluster.warned("b", WarningCode.VIP_REFUSED));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
   }
 
   /** By the weight of a check, which leaves the address there if nobody is better. */
   @Test
-  void aPriorityOfOneDoesSoToo_andTellsOfAFollowerBeforehand() throws Exception {
+  void leaderWithVrrpPriorityOneHandsOverOnlyToHealthierFollower() throws Exception {
     startStrict("a", "b");
-    say("b", "BACKUP_PRIORITY", 1); // in FAULT, by its own track file
-    say("a", "BACKUP", 103);
+    sendKeepalivedState("b", "BACKUP_PRIORITY", 1); // in FAULT, by its own track file
+    sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
-    say("a", "MASTER", 203);
-    say("a", "MASTER_PRIORITY", 1);
+    sendKeepalivedState("a", "MASTER", 203);
+    sendKeepalivedState("a", "MASTER_PRIORITY", 1);
     await()
         .atMost(PATIENCE)
         .during(Duration.ofMillis(500))
         .until(() -> cluster.track("a").equals("50"));
     assertThat(cluster.log.transfers()).as("neither is better").isEmpty();
 
-    say("b", "BACKUP_PRIORITY", 102);
+    sendKeepalivedState("b", "BACKUP_PRIORITY", 102);
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
@@ -155,17 +155,18 @@ class DeadPoundTest {
   private void startStrict(String... names) throws Exception {
     cluster = new TestCluster(directory, names);
     cluster.gate = NodeConfig.Gate.STRICT;
-    cluster.hearsKeepalived = true;
+    cluster.usesNotifyFifo = true;
     for (String name : names) {
       Path fifo = cluster.fifo(name).orElseThrow();
-      NotifyFifoTest.make(fifo);
+      NotifyFifoTest.createFifo(fifo);
       keepalived.put(name, NotifyFifoTest.keepalived(fifo));
-      say(name, "FAULT", 103); // by its own track file
+      sendKeepalivedState(name, "FAULT", 103); // by its own track file
     }
     cluster.startAll();
   }
 
-  private void say(String name, String state, int priority) throws Exception {
-    NotifyFifoTest.say(keepalived.get(name), "INSTANCE \"VI_1\" " + state + " " + priority + "\n");
+  private void sendKeepalivedState(String name, String state, int priority) throws Exception {
+    NotifyFifoTest.writeText(
+        keepalived.get(name), "INSTANCE \"VI_1\" " + state + " " + priority + "\n");
   }
 }

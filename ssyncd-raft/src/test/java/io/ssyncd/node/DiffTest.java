@@ -25,7 +25,7 @@ class DiffTest {
   void make() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
   }
 
   @AfterEach
@@ -35,7 +35,7 @@ class DiffTest {
 
   /** Changes of one batch each, so that members can miss one. */
   private void see(String key, long at, int held) {
-    cluster.f1("a").see(session(key, at));
+    cluster.f1("a").putRecord(session(key, at));
     cluster.awaitCount("a", held);
     cluster.awaitCount("b", held);
   }
@@ -45,9 +45,9 @@ class DiffTest {
   }
 
   @Test
-  void equalTablesDoNotDiffer() throws Exception {
+  void reportsNoDifferencesForEqualState() throws Exception {
     for (int i = 0; i < 200; i++) {
-      cluster.f1("a").see(session("k" + i, i));
+      cluster.f1("a").putRecord(session("k" + i, i));
     }
     cluster.awaitCounts(200);
     for (String asked : new String[] {"a", "b", "c"}) {
@@ -61,12 +61,12 @@ class DiffTest {
   }
 
   @Test
-  void theRecordsThatDifferAreNamedWhoeverIsAsked() throws Exception {
+  void anyMemberListsDifferingRecords() throws Exception {
     for (int i = 0; i < 100; i++) {
-      cluster.f1("a").see(session("k" + i, i));
+      cluster.f1("a").putRecord(session("k" + i, i));
     }
     cluster.awaitCounts(100);
-    cluster.log.garble("c", 1);
+    cluster.log.corruptEntries("c", 1);
     see("missed", 1000, 101);
     for (String asked : new String[] {"a", "b", "c"}) {
       TableDiff diff = cluster.node(asked).diff("a", "c", 10);
@@ -83,14 +83,14 @@ class DiffTest {
   }
 
   @Test
-  void noMoreAreNamedThanWereAskedFor() throws Exception {
+  void limitsNumberOfListedDifferences() throws Exception {
     see("first", 1, 1);
-    cluster.log.garble("c", 1_000);
+    cluster.log.corruptEntries("c", 1_000);
     for (int i = 0; i < 500; i++) {
-      cluster.f1("a").see(session("k" + i, i));
+      cluster.f1("a").putRecord(session("k" + i, i));
     }
     cluster.awaitCount("a", 501);
-    cluster.log.garble("c", 0);
+    cluster.log.corruptEntries("c", 0);
     TableDiff diff = cluster.node("b").diff("c", "b", 20);
     assertThat(diff.records()).hasSize(20).allMatch(each -> each.first() == null);
     assertThat(diff.more()).isTrue();
@@ -101,7 +101,7 @@ class DiffTest {
   }
 
   @Test
-  void oneAfterTheOtherAreComparedAsOftenAsOneLikes() throws Exception {
+  void supportsRepeatedSequentialDiffs() throws Exception {
     see("k", 1, 1);
     for (int i = 0; i < 10; i++) {
       assertThat(cluster.node("b").diff("a", "c", 1).equal()).isTrue();
@@ -109,7 +109,7 @@ class DiffTest {
   }
 
   @Test
-  void whatCannotBeComparedIsSaid() throws Exception {
+  void rejectsInvalidArgumentsAndUnreachableMembers() throws Exception {
     SyncNode b = cluster.node("b");
     assertThatIllegalArgumentException().isThrownBy(() -> b.diff("a", "a", 1));
     assertThatIllegalArgumentException()
@@ -125,7 +125,7 @@ class DiffTest {
   }
 
   @Test
-  void aKeyIsASecretWhereNobodyKnows() {
+  void treatsKeysOfUnknownFarmAsSecret() {
     assertThat(cluster.node("a").isSecret(ScriptedEndpoint.session("f1", "k", 1).key())).isFalse();
     assertThat(cluster.node("a").isSecret(ScriptedEndpoint.session("f9", "k", 1).key())).isTrue();
   }

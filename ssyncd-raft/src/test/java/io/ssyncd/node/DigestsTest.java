@@ -36,9 +36,9 @@ class DigestsTest {
 
   private void lead() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
-    cluster.f1("a").see(session("l", 2));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.f1("a").putRecord(session("l", 2));
     cluster.awaitCounts(2);
   }
 
@@ -47,7 +47,7 @@ class DigestsTest {
   }
 
   @Test
-  void equalTablesAreEqualAtOneIndexWhoeverAsks() throws Exception {
+  void anyMemberReportsEqualDigestsAtSameIndex() throws Exception {
     cluster.digestEvery = Duration.ofDays(1);
     lead();
     for (String name : new String[] {"a", "b"}) {
@@ -65,7 +65,7 @@ class DigestsTest {
   }
 
   @Test
-  void theLeaderHasChangedTablesComparedByItself() throws Exception {
+  void leaderComparesDigestsAutomaticallyOnlyAfterChanges() throws Exception {
     lead();
     await()
         .atMost(PATIENCE)
@@ -81,11 +81,11 @@ class DigestsTest {
   }
 
   @Test
-  void aTableThatDiffersIsNamedOnEveryMemberAndNobodyIsInSync() throws Exception {
+  void allMembersWarnAboutDigestMismatch() throws Exception {
     lead();
     await().atMost(PATIENCE).until(() -> cluster.node("a").status().inSync());
-    cluster.log.garble("c", 1);
-    cluster.f1("a").see(session("m", 3));
+    cluster.log.corruptEntries("c", 1);
+    cluster.f1("a").putRecord(session("m", 3));
     cluster.awaitCount("a", 3);
     for (String name : new String[] {"a", "b", "c"}) {
       // Two members may have told of the mark before the third.
@@ -115,7 +115,7 @@ class DigestsTest {
   }
 
   @Test
-  void aMemberOutOfReachIsNamedAndTheOthersAreCompared() throws Exception {
+  void reportsUnreachableMemberAndComparesOthers() throws Exception {
     lead();
     cluster.log.cut("c");
     DigestReport report = compare("a");
@@ -127,8 +127,8 @@ class DigestsTest {
   }
 
   @Test
-  void withoutAMajorityThereIsNoComparison() throws Exception {
-    cluster.tuning = TestCluster.hasty();
+  void comparisonFailsWithoutQuorum() throws Exception {
+    cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
     lead();
     cluster.log.cut("b");
     cluster.log.cut("c");

@@ -44,32 +44,32 @@ class FirstLeaderTest {
     await().atMost(PATIENCE).until(() -> cluster.track(name).equals(value));
   }
 
-  private String why(String name) {
+  private String trackReason(String name) {
     return cluster.node(name).status().address().trackWhy();
   }
 
   @Test
-  void whoServesIsWaitedForByWhoWasElected() throws Exception {
+  void electedLeaderDefersToVipHolderInNewCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.log.refuseTransfers(true); // else b leads for a moment only
     cluster.startAll();
     assertThat(cluster.track("a")).as("before there is a majority").isEqualTo("50");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> why("b").contains("must become leader first"));
+    await().atMost(PATIENCE).until(() -> trackReason("b").contains("must become leader first"));
     assertThat(cluster.track("b")).isIn("-254", "0");
   }
 
   /** On a busy host the first look at a Pound takes seconds. */
   @Test
-  void aPoundThatWasNotAskedYetTakesNothingAwayFromWhoServes() throws Exception {
+  void vipHolderKeepsPriorityWhileFirstPoundPollIsPending() throws Exception {
     cluster.hosts.get("a").prepare(F1).connecting = true;
     cluster.addresses.get("a").add(vip);
     cluster.log.refuseTransfers(true);
     cluster.startAll();
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> why("b").contains("must become leader first"));
+    await().atMost(PATIENCE).until(() -> trackReason("b").contains("must become leader first"));
     // As long as it takes a member to find out, and to tell, that its Pound is away.
     await()
         .during(Duration.ofSeconds(2))
@@ -79,11 +79,11 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void whoServesLeadsFirstAndKeepsTheAddressUntilThen() throws Exception {
+  void vipHolderKeepsVipAndIngestsFirstInNewCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     assertThat(cluster.track("a")).as("before there is a majority").isEqualTo("50");
-    cluster.f1("a").see(session("old client", 1));
+    cluster.f1("a").putRecord(session("old client", 1));
 
     cluster.log.elect("b");
     await()
@@ -102,13 +102,13 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void aBalancerWhoseDaemonIsNotStartedYetMayServe() throws Exception {
+  void newLeaderDoesNotClaimVipWhileUnstartedMemberMayBeServing() throws Exception {
     cluster.start("b");
     cluster.start("w");
     cluster.log.elect("b");
     // Longer than the deadline: the address may come if nobody has it, and is not drawn.
     awaitTrack("b", "0");
-    assertThat(why("b")).contains("still empty, and a ", "may be serving");
+    assertThat(trackReason("b")).contains("still empty, and a ", "may be serving");
 
     cluster.addresses.get("a").add(vip);
     cluster.start("a");
@@ -119,7 +119,7 @@ class FirstLeaderTest {
   /** It has led, and so written all that the cluster holds: nothing. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void aNewStandbyThatLostItsMajorityDrawsNoAddress(boolean heardAll) throws Exception {
+  void emptyMemberWithoutQuorumDoesNotClaimVip(boolean heardAll) throws Exception {
     cluster.deadline = Duration.ofMillis(50);
     if (heardAll) {
       cluster.start("a");
@@ -135,11 +135,11 @@ class FirstLeaderTest {
     cluster.log.cut("w");
     await().atMost(PATIENCE).until(() -> !cluster.node("b").status().quorum());
     awaitTrack("b", "0");
-    assertThat(why("b")).contains("still empty, and ");
+    assertThat(trackReason("b")).contains("still empty, and ");
   }
 
   @Test
-  void whereNobodyServesWhoLeadsIsReadyAtOnce() throws Exception {
+  void firstLeaderIsReadyImmediatelyWhenNoMemberHoldsVip() throws Exception {
     cluster.deadline = Duration.ofHours(1);
     cluster.startAll();
     cluster.log.elect("b");
@@ -153,37 +153,36 @@ class FirstLeaderTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   @Tag("long")
-  void withoutAnAddressNobodyKnowsWhoServesUntilSomethingIsCollected(boolean hears)
-      throws Exception {
+  void hintsAtMissingVipSettingUntilFirstSessionIsIngested(boolean hears) throws Exception {
     cluster.vip = List.of();
-    cluster.hearsKeepalived = hears;
+    cluster.usesNotifyFifo = hears;
     cluster.startAll();
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     awaitTrack("b", "100");
-    assertThat(why("b")).contains("promotion.vip");
-    cluster.f1("b").see(session("k", 1));
-    await().atMost(PATIENCE).until(() -> why("b").endsWith("finished its promotion"));
+    assertThat(trackReason("b")).contains("promotion.vip");
+    cluster.f1("b").putRecord(session("k", 1));
+    await().atMost(PATIENCE).until(() -> trackReason("b").endsWith("finished its promotion"));
   }
 
   /** Two hosts have the address while the network is cut. */
   @Test
   @Tag("long")
-  void whoServesAloneBeforeItEverLedLeadsAlthoughOthersCollectedMeanwhile() throws Exception {
+  void vipHolderThatServedWithoutQuorumLeadsAfterPartitionHeals() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.log.refuseTransfers(true);
     cluster.startAll();
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(cluster.node("a")::clearsAreReady);
+    await().atMost(PATIENCE).until(cluster.node("a")::isReadyForClears);
 
     cluster.log.cut("a");
     await()
         .atMost(PATIENCE)
         .until(() -> cluster.node("a").status().address().trackWhy().contains("no quorum"));
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));
-    cluster.f1("a").see(session("alone", 1));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    cluster.f1("a").putRecord(session("alone", 1));
     cluster.addresses.get("b").add(vip);
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("b").see(session("k", 1));
+    cluster.f1("b").putRecord(session("k", 1));
     cluster.awaitCount("b", 1);
 
     cluster.addresses.get("b").clear();
@@ -200,7 +199,7 @@ class FirstLeaderTest {
       throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
-    cluster.f1("a").see(session("old client", 1));
+    cluster.f1("a").putRecord(session("old client", 1));
     cluster.log.elect(firstElected);
     cluster.awaitState("a", NodeState.INGESTING);
 
@@ -215,7 +214,7 @@ class FirstLeaderTest {
   void aVipInTransitDoesNotClaimLeadershipOfAnEmptyCluster() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     await()
         .during(Duration.ofSeconds(1))
         .atMost(PATIENCE)
@@ -238,11 +237,11 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void aClusterThatHoldsSomethingIsLedByWhoKnowsIt() throws Exception {
+  void restartedVipHolderDoesNotClaimLeadershipOfNonEmptyCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     cluster.log.elect("b");
     awaitTrack("b", "100");
@@ -250,7 +249,7 @@ class FirstLeaderTest {
     cluster.stop("a");
     cluster.start("a");
     cluster.awaitCount("a", 1);
-    await().atMost(PATIENCE).until(cluster.node("a")::clearsAreReady);
+    await().atMost(PATIENCE).until(cluster.node("a")::isReadyForClears);
     awaitTrack("a", "-254");
     assertThat(cluster.track("b")).isEqualTo("100");
   }

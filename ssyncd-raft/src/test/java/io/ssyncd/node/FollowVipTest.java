@@ -38,30 +38,30 @@ class FollowVipTest {
     }
   }
 
-  private void startHearing() throws Exception {
-    cluster.hearsKeepalived = true;
+  private void startWithNotifyFifos() throws Exception {
+    cluster.usesNotifyFifo = true;
     for (String name : List.of("a", "b", "c")) {
       Path fifo = cluster.fifo(name).orElseThrow();
-      NotifyFifoTest.make(fifo);
+      NotifyFifoTest.createFifo(fifo);
       keepalived.put(name, NotifyFifoTest.keepalived(fifo));
-      say(name, "BACKUP");
+      sendKeepalivedState(name, "BACKUP");
     }
     cluster.startAll();
   }
 
-  private void say(String name, String state) throws Exception {
-    NotifyFifoTest.say(keepalived.get(name), "INSTANCE \"VI_1\" " + state + " 100\n");
+  private void sendKeepalivedState(String name, String state) throws Exception {
+    NotifyFifoTest.writeText(keepalived.get(name), "INSTANCE \"VI_1\" " + state + " 100\n");
   }
 
   @Test
   void theNodeThatKeepalivedMakesMasterLeads() throws Exception {
-    startHearing();
+    startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.VIP_ELSEWHERE));
-    say("b", "MASTER");
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    sendKeepalivedState("b", "MASTER");
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("b").see(session("k", 1));
+    cluster.f1("b").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     assertThat(cluster.log.transfers()).containsOnly("b");
     NodeStatus.AddressStatus shown = cluster.node("b").status().address();
@@ -75,13 +75,13 @@ class FollowVipTest {
    * nothing, and the next one was made five seconds later.
    */
   @Test
-  void whoAskedForLeadershipDuringAnElectionAsksAgainSoon() throws Exception {
+  void retriesFailedLeadershipRequestSoon() throws Exception {
     cluster.tuning = TestCluster.tuning(Duration.ofMinutes(10));
-    startHearing();
+    startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.log.refuseTransfers(true);
-    say("b", "MASTER");
+    sendKeepalivedState("b", "MASTER");
     // Both the leader, which hands it on, and the one that asks.
     await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
     cluster.log.refuseTransfers(false);
@@ -90,34 +90,34 @@ class FollowVipTest {
 
   @Test
   void aMasterThatFallsIntoFaultStopsIngestingAndTheNextMasterLeads() throws Exception {
-    startHearing();
-    say("a", "MASTER");
-    cluster.lead("a");
-    say("a", "FAULT");
+    startWithNotifyFifos();
+    sendKeepalivedState("a", "MASTER");
+    cluster.electAndAwaitIngest("a");
+    sendKeepalivedState("a", "FAULT");
     cluster.awaitState("a", NodeState.VERIFIED);
-    say("c", "MASTER");
+    sendKeepalivedState("c", "MASTER");
     cluster.awaitState("c", NodeState.INGESTING);
     cluster.awaitState("a", NodeState.FOLLOWER);
   }
 
   @Test
-  void anAddressThatFlapsDoesNotTakeLeadershipAlongEachTime() throws Exception {
+  void holdDownStopsLeadershipFromFollowingFlappingVip() throws Exception {
     cluster.holdDown = Duration.ofMinutes(5);
-    startHearing();
-    say("a", "MASTER");
-    cluster.lead("a");
-    say("a", "BACKUP");
-    say("b", "MASTER");
+    startWithNotifyFifos();
+    sendKeepalivedState("a", "MASTER");
+    cluster.electAndAwaitIngest("a");
+    sendKeepalivedState("a", "BACKUP");
+    sendKeepalivedState("b", "MASTER");
     cluster.awaitState("b", NodeState.INGESTING);
-    say("b", "BACKUP");
+    sendKeepalivedState("b", "BACKUP");
     // It was followed once; from here on it is not, until it has stayed for the hold-down.
     for (int i = 0; i < 3; i++) {
-      say("a", "BACKUP");
+      sendKeepalivedState("a", "BACKUP");
       await().atMost(PATIENCE).until(() -> vip("a").equals("elsewhere"));
-      say("a", "MASTER");
+      sendKeepalivedState("a", "MASTER");
       await().atMost(PATIENCE).until(() -> vip("a").equals("here"));
     }
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.VIP_FLAPS));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_FLAPS));
     assertThat(cluster.log.leader()).isEqualTo("b");
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
@@ -127,23 +127,23 @@ class FollowVipTest {
   }
 
   @Test
-  void beforeKeepalivedSaysAnythingALeaderIngestsAndWarns() throws Exception {
-    cluster.hearsKeepalived = true;
+  void leaderIngestsAndWarnsBeforeFirstKeepalivedNotification() throws Exception {
+    cluster.usesNotifyFifo = true;
     cluster.startAll();
-    cluster.lead("a");
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.VIP_UNKNOWN));
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.NOTIFY_FIFO));
+    cluster.electAndAwaitIngest("a");
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_UNKNOWN));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.NOTIFY_FIFO));
     assertThat(vip("a")).isEqualTo("unknown");
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
   @Test
-  void withAnAddressTheHostIsBelievedAndItsHolderAsks() throws Exception {
+  void leadershipFollowsVipOnLocalInterface() throws Exception {
     InetAddress address = InetAddress.getByName("10.99.0.1");
     cluster.vip = List.of(address);
     cluster.startAll();
     cluster.addresses.get("a").add(address);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
     cluster.awaitState("b", NodeState.INGESTING);

@@ -58,14 +58,16 @@ class FollowerWritesTest {
 
   private void lead() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
   }
 
-  private void awaitHeld(String name, Feed feed, int records) {
-    await().atMost(PATIENCE).until(() -> cluster.endpoint(name, feed).process.size() == records);
+  private void awaitLocalRecordCount(String name, Feed feed, int records) {
+    await()
+        .atMost(PATIENCE)
+        .until(() -> cluster.endpoint(name, feed).localRecords.size() == records);
   }
 
-  private FollowedSinks.Sink followed(String name, Feed feed) {
+  private FollowedSinks.Sink standbySyncStatus(String name, Feed feed) {
     return cluster.node(name).followed().sinks().stream()
         .filter(each -> each.feed().equals(feed))
         .findFirst()
@@ -73,53 +75,53 @@ class FollowerWritesTest {
   }
 
   @Test
-  void whatTheLeaderCollectsIsInTheFollowersSinksWithoutACommand() throws Exception {
+  void standbySyncWritesIngestedRecordsAutomatically() throws Exception {
     lead();
-    cluster.f1("a").see(session("k", 1));
-    recent("a").see(entry("T", 1, 5));
+    cluster.f1("a").putRecord(session("k", 1));
+    recent("a").putRecord(entry("T", 1, 5));
     for (String follower : List.of("b", "c")) {
-      awaitHeld(follower, F1, 1);
-      awaitHeld(follower, Feed.RECENT, 1);
+      awaitLocalRecordCount(follower, F1, 1);
+      awaitLocalRecordCount(follower, Feed.RECENT, 1);
     }
-    recent("a").see(entry("T", 2, 6));
-    awaitHeld("b", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> followed("b", Feed.RECENT).lagEntries() == 0);
-    assertThat(followed("b", Feed.RECENT).writes()).isGreaterThan(1);
+    recent("a").putRecord(entry("T", 2, 6));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    assertThat(standbySyncStatus("b", Feed.RECENT).writes()).isGreaterThan(1);
     assertThat(cluster.node("a").followed().sinks()).as("of the leader").isEmpty();
     assertThat(cluster.node("b").status().warnings())
         .noneMatch(warning -> warning.code().equals("not-kept-current"));
   }
 
   @Test
-  void whatASinkShouldHaveAndRefusesIsNotInIt() throws Exception {
+  void refusedRecordsCountAsStandbySyncLag() throws Exception {
     lead();
     await().atMost(PATIENCE).until(() -> recent("b").count("wrote") > 0);
     recent("b").refusal = Reason.TABLE_FULL;
     recent("b").refusals = 1;
-    recent("a").see(entry("T", 1, 5));
+    recent("a").putRecord(entry("T", 1, 5));
     await().atMost(PATIENCE).until(() -> sink("b", Feed.RECENT).state().equals("PARTIAL"));
     // Each write begins when the one before it has been noted.
-    recent("a").see(entry("T", 2, 6));
-    awaitHeld("b", Feed.RECENT, 1);
-    recent("a").see(entry("T", 3, 7));
-    awaitHeld("b", Feed.RECENT, 2);
-    assertThat(followed("b", Feed.RECENT).lagEntries()).isEqualTo(3);
+    recent("a").putRecord(entry("T", 2, 6));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
+    recent("a").putRecord(entry("T", 3, 7));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    assertThat(standbySyncStatus("b", Feed.RECENT).lagEntries()).isEqualTo(3);
 
     recent("b").refusals = 0;
-    recent("a").see(entry("T", 4, 8));
-    awaitHeld("b", Feed.RECENT, 4);
-    await().atMost(PATIENCE).until(() -> followed("b", Feed.RECENT).lagEntries() == 0);
+    recent("a").putRecord(entry("T", 4, 8));
+    awaitLocalRecordCount("b", Feed.RECENT, 4);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
   }
 
   @Test
-  void whatAWriteStirsUpInAPoundIsNotTakenForTraffic() throws Exception {
+  void standbySyncUpdatesLastWriteTimeUsedForTrafficDetection() throws Exception {
     lead();
-    cluster.f1("a").see(session("k", 1));
-    awaitHeld("b", F1, 1);
-    await().atMost(PATIENCE).until(() -> followed("b", F1).lagEntries() == 0);
+    cluster.f1("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
     Instant before = sink("b", F1).lastWrite();
-    cluster.f1("a").see(session("l", 1));
-    awaitHeld("b", F1, 2);
+    cluster.f1("a").putRecord(session("l", 1));
+    awaitLocalRecordCount("b", F1, 2);
     // The time of the last write is what tells traffic in a follower's Pound from it.
     await().atMost(PATIENCE).until(() -> sink("b", F1).lastWrite().isAfter(before));
     assertThat(sink("b", F1).state()).isEqualTo("VERIFIED");
@@ -134,14 +136,14 @@ class FollowerWritesTest {
   }
 
   @Test
-  void aPromotionFindsNothingToWrite() throws Exception {
+  void promotionWritesNothingAfterStandbySync() throws Exception {
     lead();
     for (int i = 0; i < 50; i++) {
-      cluster.f1("a").see(session("k" + i, 1));
+      cluster.f1("a").putRecord(session("k" + i, 1));
     }
-    awaitHeld("b", F1, 50);
-    await().atMost(PATIENCE).until(() -> followed("b", F1).lagEntries() == 0);
-    cluster.lead("b");
+    awaitLocalRecordCount("b", F1, 50);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    cluster.electAndAwaitIngest("b");
     ScopeReport report = sink("b", F1).lastReports().get(0);
     assertThat(report.applied()).isZero();
     assertThat(report.unchanged()).isEqualTo(50);
@@ -149,18 +151,18 @@ class FollowerWritesTest {
 
   /** It stayed empty until all tables were looked at, up to a minute later. */
   @Test
-  void aTableThatWasMadeAnewIsWrittenAtOnce() throws Exception {
+  void refillsRecreatedRecentTableImmediately() throws Exception {
     lead();
-    recent("a").see(entry("T", 1, 5));
-    recent("a").see(entry("U", 1, 5));
-    awaitHeld("b", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> followed("b", Feed.RECENT).lagEntries() == 0);
-    recent("b").process.keySet().removeIf(key -> key.scope().equals(Scope.table("T")));
+    recent("a").putRecord(entry("T", 1, 5));
+    recent("a").putRecord(entry("U", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    recent("b").localRecords.keySet().removeIf(key -> key.scope().equals(Scope.table("T")));
     recent("b").orders.clear();
     recent("b").emptied.set(Set.of(Scope.table("T")));
-    awaitHeld("b", Feed.RECENT, 2);
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
     assertThat(recent("b").orders.get(0).scopes()).containsExactly(Scope.table("T"));
-    assertThat(followed("b", Feed.RECENT).lagEntries())
+    assertThat(standbySyncStatus("b", Feed.RECENT).lagEntries())
         .as("no entry of the log was missed")
         .isZero();
   }
@@ -168,13 +170,13 @@ class FollowerWritesTest {
   @Test
   void onlyTheTablesThatChangedAreWritten() throws Exception {
     lead();
-    recent("a").see(entry("T", 1, 5));
-    recent("a").see(entry("U", 1, 5));
-    awaitHeld("b", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> followed("b", Feed.RECENT).lagEntries() == 0);
+    recent("a").putRecord(entry("T", 1, 5));
+    recent("a").putRecord(entry("U", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     int before = recent("b").orders.size();
-    recent("a").see(entry("U", 2, 5));
-    awaitHeld("b", Feed.RECENT, 3);
+    recent("a").putRecord(entry("U", 2, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 3);
     assertThat(recent("b").orders.subList(before, recent("b").orders.size()))
         .isNotEmpty()
         .allSatisfy(
@@ -185,13 +187,13 @@ class FollowerWritesTest {
   }
 
   @Test
-  void whatIsNotConfiguredSoIsWrittenOnPromotionAlone() throws Exception {
+  void skipsFarmWithStandbySyncDisabled() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50);
     lead();
-    cluster.f1("a").see(session("k", 1));
-    recent("a").see(entry("T", 1, 5));
-    awaitHeld("b", Feed.RECENT, 1);
+    cluster.f1("a").putRecord(session("k", 1));
+    recent("a").putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
     assertThat(cluster.f1("b").count("write")).isZero();
     assertThat(cluster.node("b").followed().sinks())
         .extracting(FollowedSinks.Sink::feed)
@@ -199,32 +201,32 @@ class FollowerWritesTest {
   }
 
   @Test
-  void aPoundThatGetsTrafficIsLeftAloneAndThatIsSaid() throws Exception {
+  void pausesAndWarnsWhenStandbyPoundReceivesTraffic() throws Exception {
     lead();
-    cluster.f1("a").see(session("k", 1));
-    awaitHeld("b", F1, 1);
-    cluster.f1("b").see(session("astray", 2));
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.NOT_KEPT_CURRENT));
+    cluster.f1("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
+    cluster.f1("b").putRecord(session("astray", 2));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
     long writes = cluster.f1("b").count("write");
-    cluster.f1("a").see(session("l", 3));
-    awaitHeld("c", F1, 2);
-    await().atMost(PATIENCE).until(() -> followed("b", F1).lagEntries() > 0);
-    assertThat(followed("b", F1).paused()).contains("traffic");
+    cluster.f1("a").putRecord(session("l", 3));
+    awaitLocalRecordCount("c", F1, 2);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", F1).lagEntries() > 0);
+    assertThat(standbySyncStatus("b", F1).paused()).contains("traffic");
     assertThat(cluster.f1("b").count("write")).isEqualTo(writes);
-    assertThat(cluster.warned("c", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+    assertThat(cluster.hasWarning("c", WarningCode.NOT_KEPT_CURRENT)).isFalse();
   }
 
   @Test
-  void aWriteIntoAPoundThatGetsTrafficMeanwhileStops() throws Exception {
+  void abortsRunningWriteWhenStandbyPoundReceivesTraffic() throws Exception {
     cluster.startAll();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").midGate = gate;
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
-    cluster.f1("a").see(session("l", 1));
+    cluster.f1("b").midWriteGate = gate;
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.f1("a").putRecord(session("l", 1));
     await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
-    cluster.f1("b").see(session("astray", 2));
-    cluster.f1("b").midGate = null;
+    cluster.f1("b").putRecord(session("astray", 2));
+    cluster.f1("b").midWriteGate = null;
     gate.countDown();
     await().atMost(PATIENCE).until(() -> cluster.f1("b").count("fenced") == 1);
     WriteOrder order = cluster.f1("b").orders.get(0);
@@ -232,141 +234,141 @@ class FollowerWritesTest {
   }
 
   @Test
-  void thePoundOfOneThatHasJustLedIsLeftAloneForAWhile() throws Exception {
+  void pausesPoundSyncOnFormerLeader() throws Exception {
     lead();
-    cluster.f1("a").see(session("k", 1));
-    recent("a").see(entry("T", 1, 5));
-    awaitHeld("b", F1, 1);
+    cluster.f1("a").putRecord(session("k", 1));
+    recent("a").putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", F1, 1);
     long writes = cluster.f1("a").count("write");
-    cluster.lead("b");
-    cluster.f1("b").see(session("l", 2));
-    recent("b").see(entry("T", 2, 6));
-    awaitHeld("a", Feed.RECENT, 2); // a kernel's table is kept current at once
-    await().atMost(PATIENCE).until(() -> followed("a", F1).paused() != null);
-    assertThat(followed("a", F1).paused()).contains("was the leader");
+    cluster.electAndAwaitIngest("b");
+    cluster.f1("b").putRecord(session("l", 2));
+    recent("b").putRecord(entry("T", 2, 6));
+    awaitLocalRecordCount("a", Feed.RECENT, 2); // a kernel's table is kept current at once
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("a", F1).paused() != null);
+    assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
     assertThat(cluster.f1("a").count("write")).isEqualTo(writes);
-    awaitHeld("c", F1, 2);
-    assertThat(cluster.warned("a", WarningCode.NOT_KEPT_CURRENT)).isTrue();
+    awaitLocalRecordCount("c", F1, 2);
+    assertThat(cluster.hasWarning("a", WarningCode.NOT_KEPT_CURRENT)).isTrue();
   }
 
   @Test
-  void thePoundOfOneThatHasLedIsKeptCurrentWhereTheAddressIsKnownToHaveLeft() throws Exception {
+  void syncsPoundOfFormerLeaderOnceVipHasLeft() throws Exception {
     InetAddress address = InetAddress.getByName("192.0.2.1");
     cluster.vip = List.of(address);
     cluster.addresses.get("a").add(address);
     lead();
-    cluster.f1("a").see(session("k", 1));
-    awaitHeld("b", F1, 1);
+    cluster.f1("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("b").see(session("l", 2));
-    awaitHeld("a", F1, 2);
+    cluster.f1("b").putRecord(session("l", 2));
+    awaitLocalRecordCount("a", F1, 2);
   }
 
   @Test
-  void anElectedMemberDoesNotWaitForItsOwnRoutineWrite() throws Exception {
+  void electionInterruptsRunningStandbySync() throws Exception {
     cluster.startAll();
     cluster.f1("b").gate = new CountDownLatch(1); // a dump that does not come
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
     cluster.f1("b").gate = null;
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     assertThat(cluster.f1("b").events)
         .containsSubsequence("write", "interrupted", "write", "wrote");
   }
 
   @Test
-  void theAddressOnThisHostIsTrafficToCome() throws Exception {
+  void pausesPoundSyncWhileStandbyHoldsVip() throws Exception {
     InetAddress address = InetAddress.getByName("192.0.2.1");
     cluster.vip = List.of(address);
     cluster.addresses.get("a").add(address);
     lead();
-    cluster.f1("a").see(session("k", 1));
-    awaitHeld("b", F1, 1);
+    cluster.f1("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.NOT_KEPT_CURRENT));
-    assertThat(followed("b", F1).paused()).contains("VIP");
-    assertThat(followed("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    assertThat(standbySyncStatus("b", F1).paused()).contains("VIP");
+    assertThat(standbySyncStatus("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
   }
 
   @Test
-  void aMemberThatIsElectedInTheMiddleStopsAndWritesAsALeader() throws Exception {
+  void memberElectedDuringStandbySyncAbortsItBeforePromotionWrite() throws Exception {
     cluster.startAll();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").midGate = gate;
-    cluster.f1("b").stubborn = true;
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
-    cluster.f1("a").see(session("l", 1));
+    cluster.f1("b").midWriteGate = gate;
+    cluster.f1("b").ignoresInterrupts = true;
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.f1("a").putRecord(session("l", 1));
     await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
     cluster.log.elect("b");
     await().atMost(PATIENCE).until(() -> cluster.node("b").status().role().equals("leader"));
     cluster.awaitState("b", NodeState.WRITING);
-    cluster.f1("b").midGate = null;
+    cluster.f1("b").midWriteGate = null;
     gate.countDown();
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.f1("b").events).contains("fenced").doesNotContain("TWO WRITES AT ONCE");
     assertThat(cluster.f1("b").orders.get(cluster.f1("b").orders.size() - 1).routine()).isFalse();
-    assertThat(cluster.f1("b").process).hasSize(2);
+    assertThat(cluster.f1("b").localRecords).hasSize(2);
   }
 
   @Test
-  void aWriteThatFailsAfterTheElectionSaysNothingOfThePromotions() throws Exception {
+  void lateStandbySyncFailureDoesNotAffectPromotionState() throws Exception {
     cluster.startAll();
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     cluster.f1("b").gate = first;
-    cluster.f1("b").stubborn = true;
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.f1("b").ignoresInterrupts = true;
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.WRITING);
     cluster.f1("b").failures.set(1);
-    cluster.f1("b").midGate = second;
+    cluster.f1("b").midWriteGate = second;
     cluster.f1("b").gate = null;
     first.countDown();
 
     await().atMost(PATIENCE).until(() -> sink("b", F1).failures() == 1);
     assertThat(sink("b", F1).state()).isEqualTo("WRITING");
-    cluster.f1("b").midGate = null;
+    cluster.f1("b").midWriteGate = null;
     second.countDown();
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(sink("b", F1).state()).isEqualTo("VERIFIED");
   }
 
   @Test
-  void aWriteThatFailsIsSaidAndTriedAgainWithAll() throws Exception {
+  void failedWriteWarnsAndIsRetriedAsFullWrite() throws Exception {
     lead();
-    recent("a").see(entry("T", 1, 5));
-    awaitHeld("b", Feed.RECENT, 1);
-    await().atMost(PATIENCE).until(() -> followed("b", Feed.RECENT).lagEntries() == 0);
+    recent("a").putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
+    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     recent("b").failures.set(1);
-    recent("a").see(entry("T", 2, 5));
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_FAILED));
-    awaitHeld("b", Feed.RECENT, 2);
+    recent("a").putRecord(entry("T", 2, 5));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
     assertThat(recent("b").orders.get(recent("b").orders.size() - 1).scopes()).isEmpty();
-    await().atMost(PATIENCE).until(() -> !cluster.warned("b", WarningCode.SINK_FAILED));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
   }
 
   @Test
-  void aFollowerWithoutAMajorityChangesNothing() throws Exception {
+  void followerWithoutQuorumWritesNothing() throws Exception {
     lead();
-    cluster.f1("a").see(session("k", 1));
-    awaitHeld("c", F1, 1);
+    cluster.f1("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("c", F1, 1);
     cluster.log.cut("c");
     await().atMost(PATIENCE).until(() -> !cluster.node("c").status().quorum());
     long writes = cluster.f1("c").count("write");
-    cluster.f1("a").see(session("l", 1));
-    awaitHeld("b", F1, 2);
+    cluster.f1("a").putRecord(session("l", 1));
+    awaitLocalRecordCount("b", F1, 2);
     assertThat(cluster.f1("c").count("write")).isEqualTo(writes);
     cluster.log.heal("c");
-    awaitHeld("c", F1, 2);
+    awaitLocalRecordCount("c", F1, 2);
   }
 }

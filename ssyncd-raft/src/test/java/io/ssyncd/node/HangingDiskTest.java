@@ -18,7 +18,7 @@ class HangingDiskTest {
   @TempDir Path directory;
 
   @Test
-  void aDiskThatHangsDoesNotHoldTheWatchForTheAddress() throws Exception {
+  void hangingDiskDoesNotBlockVipMonitoring() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     TestCluster cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -49,7 +49,7 @@ class HangingDiskTest {
 
   private static Path hang(Path file) throws Exception {
     Files.createDirectories(file.getParent());
-    NotifyFifoTest.make(file);
+    NotifyFifoTest.createFifo(file);
     return file;
   }
 }

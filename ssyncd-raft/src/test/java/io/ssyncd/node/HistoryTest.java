@@ -22,7 +22,7 @@ class HistoryTest {
   void make() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
   }
 
   @AfterEach
@@ -31,10 +31,10 @@ class HistoryTest {
   }
 
   @Test
-  void everyMemberTellsWhichEntryPutARecordThere() throws Exception {
+  void everyMemberReportsLogEntryThatCreatedRecord() throws Exception {
     SessionKey key = session("k", 1).key();
-    cluster.f1("a").see(session("k", 1));
-    cluster.f1("a").see(session("other", 1));
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.f1("a").putRecord(session("other", 1));
     cluster.awaitCounts(2);
     for (String asked : new String[] {"a", "b", "c"}) {
       LogHistory history = cluster.node(asked).history(key::equals, 10);
@@ -50,7 +50,7 @@ class HistoryTest {
   }
 
   @Test
-  void everyMemberRemembersWhoLed() {
+  void everyMemberRecordsLeaderChanges() {
     cluster.log.elect("b");
     for (String asked : new String[] {"a", "b", "c"}) {
       await()

@@ -13,7 +13,7 @@ class HostClockTest {
   private long setMs = 1_700_000_000_000L;
   private final HostClock clock = new HostClock(() -> steadyMs + setMs, () -> steadyMs * 1_000_000);
 
-  private void passes(long ms) {
+  private void advance(long ms) {
     for (long left = ms; left > 0; left -= 1000) {
       steadyMs += Math.min(left, 1000);
       assertThat(clock.millis()).isEqualTo(steadyMs + setMs);
@@ -21,39 +21,39 @@ class HostClockTest {
   }
 
   @Test
-  void whileNobodySetsIt_itIsTheWallClock() {
-    passes(HOUR);
+  void followsWallClockWhenNeverStepped() {
+    advance(HOUR);
     assertThat(clock.wasSetForwardWithin(10 * HOUR)).isFalse();
     assertThat(clock.behindMillis()).isZero();
   }
 
   @Test
-  void slowCorrectionsAreNoJumps() {
+  void gradualCorrectionsAreNotClockSteps() {
     for (int i = 0; i < 3600; i++) {
       setMs += 1;
-      passes(1000);
+      advance(1000);
     }
     assertThat(clock.wasSetForwardWithin(10 * HOUR)).isFalse();
   }
 
   @Test
-  void setForward_nothingCanBeJudgedForItsOwnLife() {
+  void reportsForwardStepOnlyWithinGivenWindow() {
     setMs += HOUR;
     assertThat(clock.wasSetForwardWithin(300_000)).isTrue();
-    passes(300_000);
+    advance(300_000);
     assertThat(clock.wasSetForwardWithin(300_000)).isTrue();
-    passes(1);
+    advance(1);
     assertThat(clock.wasSetForwardWithin(300_000)).isFalse();
     assertThat(clock.wasSetForwardWithin(600_000)).isTrue();
     assertThat(clock.behindMillis()).isZero();
   }
 
   @Test
-  void setBack_itSaysByHowMuchUntilItIsRightAgain() {
+  void reportsBackwardStepUntilClockIsCorrected() {
     setMs -= HOUR;
     assertThat(clock.behindMillis()).isEqualTo(HOUR);
     assertThat(clock.wasSetForwardWithin(HOUR)).isFalse();
-    passes(HOUR);
+    advance(HOUR);
     assertThat(clock.behindMillis()).isEqualTo(HOUR);
     setMs += HOUR;
     assertThat(clock.behindMillis()).isZero();
@@ -62,13 +62,13 @@ class HostClockTest {
   @Test
   void aClockThatWasAheadAndIsSetRightIsNotBehind() {
     setMs += HOUR;
-    passes(1000);
+    advance(1000);
     setMs -= HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
 
   @Test
-  void setBackByMoreThanADay_itHadBeenWrong() {
+  void treatsBackwardStepOfMoreThanADayAsCorrection() {
     setMs -= 25 * HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
@@ -118,7 +118,7 @@ class HostClockTest {
   void stepsForwardAddUpEvenBeyondTheRememberedNumber() {
     for (int i = 0; i < 40; i++) {
       setMs += 3_000;
-      passes(1_000);
+      advance(1_000);
       assertThat(clock.forwardStepsWithinMs(0)).isEqualTo(3_000);
     }
     assertThat(clock.forwardStepsWithinMs(1_000)).isEqualTo(6_000);

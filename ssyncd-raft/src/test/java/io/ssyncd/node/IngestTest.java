@@ -37,7 +37,7 @@ class IngestTest {
 
   private ScriptedEndpoint leader() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     return cluster.f1("a");
   }
 
@@ -52,16 +52,16 @@ class IngestTest {
   }
 
   @Test
-  void whileABatchIsInFlightTheNextCollectsAndTheLatestOfAKeyWins() throws Exception {
+  void coalescesChangesPerKeyWhileBatchIsInFlight() throws Exception {
     ScriptedEndpoint pound = leader();
     cluster.log.hold("a");
-    pound.see(session("first", 1));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 1);
+    pound.putRecord(session("first", 1));
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
     for (int i = 0; i < 1000; i++) {
-      pound.see(session("k" + i % 10, i));
+      pound.putRecord(session("k" + i % 10, i));
     }
-    pound.forget(session("k3", 0).key());
-    assertThat(cluster.log.heldBy("a")).isEqualTo(1);
+    pound.deleteRecord(session("k3", 0).key());
+    assertThat(cluster.log.heldProposalCount("a")).isEqualTo(1);
     assertThat(cluster.node("a").status().queues())
         .contains(new NodeStatus.QueueStatus("intake http f1", 10, FeedIntake.MAX_KEYS, 0));
     cluster.log.release("a");
@@ -71,33 +71,33 @@ class IngestTest {
   }
 
   @Test
-  void aBatchThatWasNotAnsweredIsAppliedOnce() throws Exception {
+  void batchRetriedAfterLostResponseIsAppliedOnce() throws Exception {
     ScriptedEndpoint pound = leader();
-    cluster.log.loseAnswers("a", 3);
-    pound.see(session("k", 1));
+    cluster.log.dropResponses("a", 3);
+    pound.putRecord(session("k", 1));
     await().atMost(PATIENCE).until(() -> cluster.node("a").status().queues().get(0).depth() == 0);
-    pound.see(session("l", 1));
+    pound.putRecord(session("l", 1));
     cluster.awaitCounts(2);
     assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L, 1L, 1L, 1L, 2L);
-    assertThat(cluster.node("a").ingested().duplicates()).isEqualTo(1);
-    assertThat(cluster.node("a").ingested().mutations()).isEqualTo(2);
+    assertThat(cluster.node("a").ingestCounters().duplicates()).isEqualTo(1);
+    assertThat(cluster.node("a").ingestCounters().mutations()).isEqualTo(2);
   }
 
   @Test
   void aBatchThatWasLostIsProposedAgain() throws Exception {
     ScriptedEndpoint pound = leader();
     cluster.log.loseProposals("a", 3);
-    pound.see(session("k", 1));
+    pound.putRecord(session("k", 1));
     cluster.awaitCounts(1);
-    assertThat(cluster.node("a").ingested().repeats()).isEqualTo(3);
+    assertThat(cluster.node("a").ingestCounters().retries()).isEqualTo(3);
   }
 
   @Test
-  void newRecordsBeyondTheLimitAreDroppedAndKnownOnesChange() throws Exception {
+  void recordLimitDropsNewRecordsButAllowsUpdates() throws Exception {
     cluster.limits = new NodeConfig.Limits(3, 10);
     ScriptedEndpoint pound = leader();
     for (int i = 0; i < 5; i++) {
-      pound.see(session("k" + i, 1));
+      pound.putRecord(session("k" + i, 1));
     }
     await()
         .atMost(PATIENCE)
@@ -113,32 +113,32 @@ class IngestTest {
                                   new NodeStatus.QueueStatus(
                                       "table http", 3, 3, queue.overflows()));
                         }));
-    pound.see(session("k0", 2));
+    pound.putRecord(session("k0", 2));
     await()
         .atMost(PATIENCE)
         .until(
             () -> session("k0", 2).equals(cluster.node("b").table().get(session("k0", 0).key())));
     cluster.awaitCounts(3);
-    assertThat(cluster.warned("a", WarningCode.TABLE_FULL)).isTrue();
+    assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isTrue();
     // When there is room again what was dropped is asked for.
-    pound.forget(session("k1", 0).key());
-    pound.forget(session("k2", 0).key());
+    pound.deleteRecord(session("k1", 0).key());
+    pound.deleteRecord(session("k2", 0).key());
     await()
         .atMost(PATIENCE)
         .until(() -> pound.count("resync") > 0 && cluster.node("a").table().count(Kind.HTTP) == 3);
   }
 
   @Test
-  void aBusyFeedDoesNotHoldTheOthers() throws Exception {
+  void busyFarmDoesNotStarveOtherFarms() throws Exception {
     cluster.feeds = List.of(F1, F2);
     ScriptedEndpoint busy = leader();
     cluster.log.hold("a");
-    busy.see(session("first", 1));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 1);
+    busy.putRecord(session("first", 1));
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
     for (int i = 0; i < 20_000; i++) {
-      busy.see(session("k" + i, i));
+      busy.putRecord(session("k" + i, i));
     }
-    cluster.endpoint("a", F2).see(ScriptedEndpoint.session("f2", "quiet", 1));
+    cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "quiet", 1));
     cluster.log.release("a");
     cluster.awaitCounts(20_002);
     List<Entry.Batch> all = batches();
@@ -155,19 +155,19 @@ class IngestTest {
   }
 
   @Test
-  void changesAtRandomEndInTheSameTableOnAllMembers() throws Exception {
+  void randomChangesConvergeOnAllMembers() throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     ScriptedEndpoint pound = leader();
     for (int i = 0; i < 5_000; i++) {
       HttpSession session = session("k" + random.nextInt(300), i);
       if (random.nextInt(4) == 0) {
-        pound.forget(session.key());
+        pound.deleteRecord(session.key());
       } else {
-        pound.see(session);
+        pound.putRecord(session);
       }
       if (random.nextInt(500) == 0) {
-        cluster.log.loseAnswers("a", random.nextInt(3));
+        cluster.log.dropResponses("a", random.nextInt(3));
       }
       if (random.nextInt(500) == 0) {
         cluster.log.loseProposals("a", random.nextInt(3));
@@ -179,7 +179,7 @@ class IngestTest {
             () -> {
               for (SyncNode node : cluster.nodes.values()) {
                 assertThat(node.table().records(scopeOfF1()))
-                    .containsExactlyInAnyOrderElementsOf(pound.process.values());
+                    .containsExactlyInAnyOrderElementsOf(pound.localRecords.values());
               }
             });
     assertThat(cluster.nodes.values().stream().map(node -> node.table().digest()).distinct())
@@ -191,14 +191,14 @@ class IngestTest {
   }
 
   @Test
-  void aClearGoesBeforeWhatComesAfterIt() throws Exception {
+  void clearRemovesEarlierChangesAndKeepsLaterOnes() throws Exception {
     ScriptedEndpoint pound = leader();
     cluster.log.hold("a");
-    pound.see(session("first", 1));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 1);
-    pound.see(session("before", 1));
+    pound.putRecord(session("first", 1));
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    pound.putRecord(session("before", 1));
     pound.intake.offer(new Mutation.ClearScope(scopeOfF1()));
-    pound.see(session("after", 1));
+    pound.putRecord(session("after", 1));
     cluster.log.release("a");
     await()
         .atMost(PATIENCE)

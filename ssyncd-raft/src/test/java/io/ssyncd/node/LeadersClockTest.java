@@ -45,11 +45,11 @@ class LeadersClockTest {
     cluster.materialise =
         new NodeConfig.Materialise(
             Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);
-    cluster.log.clock("a", Duration.ofMillis(AHEAD_MS));
+    cluster.log.setClockOffset("a", Duration.ofMillis(AHEAD_MS));
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     awaitKnown("a", AHEAD_MS, SEEN_MS, List.of("b", "c"));
-    assertThat(cluster.warned("b", WarningCode.CLOCK_OFFSET)).isTrue();
+    assertThat(cluster.hasWarning("b", WarningCode.CLOCK_OFFSET)).isTrue();
   }
 
   /** Until they know who collects, others take its times as they are. */
@@ -58,13 +58,13 @@ class LeadersClockTest {
         .atMost(PATIENCE)
         .until(
             () -> {
-              recent(leader).see(entry(probes.incrementAndGet(), seenMs + aheadMs));
+              recent(leader).putRecord(entry(probes.incrementAndGet(), seenMs + aheadMs));
               return others.stream().allMatch(name -> holdsAnyOf(name, seenMs));
             });
   }
 
   private boolean holdsAnyOf(String name, long seenMs) {
-    return recent(name).process.values().stream()
+    return recent(name).localRecords.values().stream()
         .anyMatch(each -> ((RecentEntry) each).lastSeenMs() == seenMs);
   }
 
@@ -83,7 +83,7 @@ class LeadersClockTest {
   }
 
   private long inTheKernelOf(String name, RecentEntry entry) {
-    RecentEntry held = (RecentEntry) recent(name).process.get(entry.key());
+    RecentEntry held = (RecentEntry) recent(name).localRecords.get(entry.key());
     return held == null ? 0 : held.lastSeenMs();
   }
 
@@ -100,7 +100,7 @@ class LeadersClockTest {
 
   private void seenByTheLeader() {
     for (int i = 0; i < ENTRIES; i++) {
-      recent("a").see(entry(i, SEEN_MS + AHEAD_MS));
+      recent("a").putRecord(entry(i, SEEN_MS + AHEAD_MS));
     }
     for (String name : List.of("b", "c")) {
       for (int i = 0; i < ENTRIES; i++) {
@@ -110,9 +110,9 @@ class LeadersClockTest {
   }
 
   @Test
-  void followersWriteWhatTheLeaderSawAsOldAsItIs() {
+  void followersPreserveEntryAgeDespiteLeaderClockOffset() {
     seenByTheLeader();
-    RecentEntry written = (RecentEntry) recent("b").process.get(entry(7, 0).key());
+    RecentEntry written = (RecentEntry) recent("b").localRecords.get(entry(7, 0).key());
 
     assertThat(written).isEqualTo(entry(7, SEEN_MS));
     assertThat(inTheTableOf("b", written)).as("as replicated").isEqualTo(SEEN_MS + AHEAD_MS);
@@ -120,14 +120,16 @@ class LeadersClockTest {
 
   /** Not by each feed on its own: the second would take the difference off again. */
   @Test
-  void recordsOfAllKindsAreToldAnewOnce() {
+  void newLeaderRebasesTimestampsOfAllRecordKindsOnce() {
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "m"), Bytes.utf8("k"));
-    cluster.endpoint("a", OTHERS).see(new OpaqueRecord(key, SEEN_MS + AHEAD_MS, Bytes.utf8("v")));
-    recent("a").see(entry(1, SEEN_MS + AHEAD_MS));
+    cluster
+        .endpoint("a", OTHERS)
+        .putRecord(new OpaqueRecord(key, SEEN_MS + AHEAD_MS, Bytes.utf8("v")));
+    recent("a").putRecord(entry(1, SEEN_MS + AHEAD_MS));
     await().atMost(PATIENCE).until(() -> cluster.node("b").table().get(key) != null);
     awaitInTheKernelOf("b", entry(1, 0));
 
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
 
     await().atMost(PATIENCE).until(() -> cluster.node("b").table().get(key).usedMs() == SEEN_MS);
     await().atMost(PATIENCE).until(() -> cluster.endpoint("b", OTHERS).ingesting());
@@ -136,9 +138,9 @@ class LeadersClockTest {
   }
 
   @Test
-  void aNewLeaderTellsAllInItsOwnTimeBeforeItCollects() {
+  void newLeaderRebasesTimestampsToItsClockBeforeIngesting() {
     seenByTheLeader();
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     for (String name : List.of("a", "b", "c")) {
       await().atMost(PATIENCE).until(() -> inTheTableOf(name, entry(7, 0)) == SEEN_MS);
       await().atMost(PATIENCE).until(() -> inTheTableOf(name, entry(ENTRIES - 1, 0)) == SEEN_MS);
@@ -147,9 +149,9 @@ class LeadersClockTest {
 
     // The next one takes b's times for what they are, though a's clock still is ahead.
     awaitKnown("b", 0, SEEN_MS + 5, List.of("c"));
-    recent("b").see(entry(5_000, SEEN_MS + 9));
+    recent("b").putRecord(entry(5_000, SEEN_MS + 9));
     awaitInTheKernelOf("c", entry(5_000, 0));
-    cluster.lead("c");
+    cluster.electAndAwaitIngest("c");
     assertThat(inTheKernelOf("c", entry(5_000, 0))).isEqualTo(SEEN_MS + 9);
     assertThat(inTheTableOf("c", entry(7, 0))).isEqualTo(SEEN_MS);
   }

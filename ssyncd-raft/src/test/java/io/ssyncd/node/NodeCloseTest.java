@@ -35,7 +35,7 @@ class NodeCloseTest {
     cluster.close();
   }
 
-  private void assertGone(String name) throws Exception {
+  private void assertClosed(String name) throws Exception {
     ScriptedEndpoint pound = cluster.f1(name);
     assertThat(pound.ingesting()).isFalse();
     assertThat(pound.events).endsWith("close");
@@ -44,44 +44,44 @@ class NodeCloseTest {
   }
 
   @Test
-  void asAFollower() throws Exception {
+  void closeReleasesResourcesOfFollower() throws Exception {
     cluster.startAll();
     cluster.stop("b");
-    assertGone("b");
+    assertClosed("b");
   }
 
   @Test
-  void whenElected() throws Exception {
+  void closeReleasesResourcesOfNewlyElectedLeader() throws Exception {
     cluster.startAll();
     cluster.log.hold("a");
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.ELECTED);
     cluster.stop("a");
-    assertGone("a");
+    assertClosed("a");
     assertThat(cluster.f1("a").events).containsExactly("close");
   }
 
   @Test
-  void whileWriting() throws Exception {
+  void closeInterruptsPromotionWrite() throws Exception {
     cluster.hosts.get("a").prepare(F1).gate = new CountDownLatch(1);
     cluster.startAll();
     cluster.log.elect("a");
     await().atMost(PATIENCE).until(() -> cluster.f1("a").count("write") == 1);
     cluster.stop("a");
-    assertGone("a");
+    assertClosed("a");
     assertThat(cluster.f1("a").events).containsExactly("write", "interrupted", "close");
   }
 
   @Test
-  void whileIngestingWhatWasSaidIsCommittedAndLeadershipHandedOn() throws Exception {
+  void closeCommitsPendingChangesAndHandsOver() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.log.loseProposals("a", 3);
     for (int i = 0; i < 100; i++) {
-      cluster.f1("a").see(session("k" + i, i));
+      cluster.f1("a").putRecord(session("k" + i, i));
     }
     cluster.stop("a");
-    assertGone("a");
+    assertClosed("a");
     // Both followers are ready, so either can be the successor.
     await()
         .atMost(PATIENCE)
@@ -91,17 +91,17 @@ class NodeCloseTest {
   }
 
   @Test
-  void withoutAMajority() throws Exception {
+  void closeCompletesWithoutQuorum() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.log.cut("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.stop("a");
-    assertGone("a");
+    assertClosed("a");
   }
 
   @Test
-  void aCommandThatNobodyAnswersFailsInsteadOfWaitingForever() throws Exception {
+  void closeFailsPendingCommand() throws Exception {
     cluster.startAll();
     cluster.log.cut("a");
     var unanswered = cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null));
@@ -112,9 +112,9 @@ class NodeCloseTest {
   }
 
   @Test
-  void aFeedThatWasStoppedJustBeforeIsLetGoOfInOrder() throws Exception {
+  void closeWaitsForJustStoppedFeedToClose() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     ScriptedEndpoint pound = cluster.f1("a");
     CountDownLatch slow = new CountDownLatch(1);
     pound.closeGate = slow;
@@ -131,7 +131,7 @@ class NodeCloseTest {
   }
 
   @Test
-  void twiceAndBeforeTheStart() throws Exception {
+  void closeIsSafeTwiceAndBeforeStart() throws Exception {
     cluster.startAll();
     SyncNode node = cluster.node("c");
     cluster.stop("c");
@@ -150,13 +150,13 @@ class NodeCloseTest {
   }
 
   @Test
-  void aHaltStopsTheIngestAndIsTold() throws Exception {
+  void logHaltStopsIngestAndRaisesWarning() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.logs.get("a").halt("the disk is full");
     assertThat(cluster.node("a").halted().get(10, TimeUnit.SECONDS)).isEqualTo("the disk is full");
     cluster.awaitState("a", NodeState.FOLLOWER);
     assertThat(cluster.f1("a").ingesting()).isFalse();
-    assertThat(cluster.warned("a", WarningCode.HALTED)).isTrue();
+    assertThat(cluster.hasWarning("a", WarningCode.HALTED)).isTrue();
   }
 }

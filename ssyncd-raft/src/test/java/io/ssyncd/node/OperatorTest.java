@@ -49,9 +49,9 @@ class OperatorTest {
 
   private void lead() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
-    cluster.f1("a").see(session("l", 2));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.f1("a").putRecord(session("l", 2));
     cluster.awaitCounts(2);
   }
 
@@ -64,7 +64,7 @@ class OperatorTest {
   }
 
   @Test
-  void aFollowerWritesAndReports() throws Exception {
+  void manualWriteOnFollowerRestoresRecordsAndReportsCounts() throws Exception {
     lead();
     WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
     assertThat(report.result()).isEqualTo(Result.OK);
@@ -72,7 +72,7 @@ class OperatorTest {
     assertThat(report.index()).isPositive();
     assertThat(report.stateAgeMs()).isZero();
     assertThat(report.epoch()).isEqualTo(cluster.node("a").table().epoch());
-    assertThat(cluster.f1("b").process).hasSize(2);
+    assertThat(cluster.f1("b").localRecords).hasSize(2);
     WriteReport second = write("b", Set.of(Kind.HTTP), Scope.farm("f1"));
     assertThat(second.scopes()).extracting(ScopeReport::unchanged).containsExactly(2L);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
@@ -84,7 +84,7 @@ class OperatorTest {
     WriteReport report = write("b", new WriteRequest(Set.of(Kind.HTTP), null, true, false, false));
     assertThat(report.result()).isEqualTo(Result.OK);
     assertThat(report.dryRun()).isTrue();
-    assertThat(cluster.f1("b").process).isEmpty();
+    assertThat(cluster.f1("b").localRecords).isEmpty();
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("IDLE");
   }
 
@@ -118,7 +118,7 @@ class OperatorTest {
   }
 
   @Test
-  void whatIsUnknownIsRefused() throws Exception {
+  void rejectsWriteOfUnknownFarmOrTable() throws Exception {
     lead();
     assertThat(write("b", Set.of(Kind.HTTP), Scope.farm("f9")).result()).isEqualTo(Result.REFUSED);
     assertThat(write("b", Set.of(Kind.RECENT), Scope.table("t")).errors().get(0))
@@ -136,12 +136,12 @@ class OperatorTest {
     WriteReport report = write("b", Set.of(Kind.HTTP), null);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors().get(0)).contains("could not confirm");
-    assertThat(cluster.f1("b").process).isEmpty();
+    assertThat(cluster.f1("b").localRecords).isEmpty();
     WriteReport known = write("b", new WriteRequest(Set.of(Kind.HTTP), null, false, true, false));
     assertThat(known.result()).isEqualTo(Result.OK);
     assertThat(known.lastKnown()).isTrue();
     assertThat(known.stateAgeMs()).isBetween(0L, 60_000L);
-    assertThat(cluster.f1("b").process).hasSize(2);
+    assertThat(cluster.f1("b").localRecords).hasSize(2);
     WriteReport all =
         write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
     assertThat(all.result()).isEqualTo(Result.OK);
@@ -152,7 +152,7 @@ class OperatorTest {
 
   /** A farm that was written by hand must not keep the others from being written. */
   @Test
-  void aPartOfTheLastKnownStateIsNotTakenForTheWhole() throws Exception {
+  void partialLastKnownStateWriteDoesNotRaiseVrrpPriority() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     lead();
     cluster.log.cut("b");
@@ -172,7 +172,7 @@ class OperatorTest {
 
   /** It has read no snapshot, and nobody tells it how much of its log counts. */
   @Test
-  void aNodeThatKnowsOfNothingWritesNothingAndIsNotDegradedByIt() throws Exception {
+  void memberWithoutSnapshotRefusesLastKnownStateWrite() throws Exception {
     cluster.start("a");
     await().atMost(PATIENCE).until(() -> !cluster.node("a").status().feeds().isEmpty());
     WriteRequest all = new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false);
@@ -186,7 +186,7 @@ class OperatorTest {
   }
 
   @Test
-  void aNodeThatKnewMoreBeforeItsRestartSaysSo() throws Exception {
+  void lastKnownStateWriteIsPartialIfRestartLostAppliedEntries() throws Exception {
     lead();
     long held = cluster.node("b").table().appliedIndex();
     List.of("a", "c", "b").forEach(cluster::stop);
@@ -198,18 +198,18 @@ class OperatorTest {
 
     assertThat(report.result()).isEqualTo(Result.PARTIAL);
     assertThat(report.errors()).singleElement().asString().contains("entry " + (held + 1000));
-    assertThat(cluster.f1("b").process).hasSize(2);
+    assertThat(cluster.f1("b").localRecords).hasSize(2);
   }
 
   @Test
-  void aLeadersOwnWriteEndsWithItsReign_andSaysHowFarItCame() throws Exception {
+  void manualWriteStopsOnLeadershipLossAndReportsProgress() throws Exception {
     lead();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("a").midGate = gate;
-    cluster.f1("a").process.clear();
+    cluster.f1("a").midWriteGate = gate;
+    cluster.f1("a").localRecords.clear();
     CompletableFuture<WriteReport> written =
         cluster.node("a").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, true));
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").process.size() == 1);
+    await().atMost(PATIENCE).until(() -> cluster.f1("a").localRecords.size() == 1);
 
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
@@ -219,14 +219,14 @@ class OperatorTest {
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors()).singleElement().asString().contains("http f1: stopped after 1");
     assertThat(report.notes()).singleElement().asString().contains("new leader epoch");
-    assertThat(cluster.f1("a").process).hasSize(1);
+    assertThat(cluster.f1("a").localRecords).hasSize(1);
     assertThat(cluster.node("a").status().feeds().get(0).sink().lastError()).contains("after 1");
-    assertThat(cluster.f1("b").process).hasSize(2);
+    assertThat(cluster.f1("b").localRecords).hasSize(2);
     assertThat(write("a", Set.of(Kind.HTTP), null).scopes().get(0).applied()).isEqualTo(1);
   }
 
   @Test
-  void anOperatorsWriteAndAPromotionsNeverMeet() throws Exception {
+  void manualWriteAndPromotionWriteNeverOverlap() throws Exception {
     lead();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.f1("b").gate = gate;
@@ -251,11 +251,11 @@ class OperatorTest {
     await().atMost(PATIENCE).until(() -> cluster.endpoint("a", F2).ingesting());
     assertThat(cluster.endpoint("a", F2).events).containsExactly("write", "wrote", "start");
     assertThat(cluster.endpoint("b", F2).ingesting()).isFalse();
-    cluster.endpoint("a", F2).see(ScriptedEndpoint.session("f2", "k", 1));
+    cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
     cluster.awaitCounts(3);
     // The next leader ingests it as well.
-    cluster.lead("c");
-    assertThat(cluster.endpoint("c", F2).process).hasSize(1);
+    cluster.electAndAwaitIngest("c");
+    assertThat(cluster.endpoint("c", F2).localRecords).hasSize(1);
     cluster.node("b").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
       await().atMost(PATIENCE).until(() -> cluster.endpoint(name, F2).count("close") == 1);
@@ -287,26 +287,26 @@ class OperatorTest {
   }
 
   @Test
-  void aFeedThatFailsLateDoesNotTakeTheLeaderOutOfService() throws Exception {
+  void failureOfFeedStartedLaterDoesNotStopLeaderIngest() throws Exception {
     lead();
     for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
       host.prepare(F2).unreachable = true;
     }
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SINK_FAILED));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
     assertThat(cluster.track("a")).isEqualTo("100");
     assertThat(cluster.f1("a").ingesting()).isTrue();
     cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.SINK_FAILED));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
   }
 
   @Test
-  void aFeedThatCannotBeOpenedIsAWarningAndTheOthersGoOn() throws Exception {
+  void feedThatCannotBeOpenedWarnsWithoutStoppingOthers() throws Exception {
     cluster.hosts.get("a").refused = F2;
     lead();
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.FEED_REFUSED));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
     // By a, or by who is better prepared and has taken over.
     await()
         .atMost(PATIENCE)
@@ -318,7 +318,7 @@ class OperatorTest {
   void aCommandIsAppliedOnceHoweverOftenItWasProposed() throws Exception {
     lead();
     cluster.log.loseProposals("b", 2);
-    cluster.log.loseAnswers("b", 2);
+    cluster.log.dropResponses("b", 2);
     cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
     assertThat(cluster.node("b").table().count(Kind.HTTP)).isZero();
     cluster.awaitCounts(0);
@@ -340,7 +340,7 @@ class OperatorTest {
   }
 
   @Test
-  void aClearGoesOutOfTheProcessOfEveryMember() throws Exception {
+  void clearRemovesSessionsFromProxyOfEveryMember() throws Exception {
     lead();
     write("b", Set.of(Kind.HTTP), null);
 
@@ -349,31 +349,31 @@ class OperatorTest {
     cluster.awaitCounts(0);
     for (String name : List.of("a", "b", "c")) {
       await().atMost(PATIENCE).until(() -> cluster.f1(name).count("clear") == 1);
-      await().atMost(PATIENCE).until(() -> cluster.f1(name).process.isEmpty());
+      await().atMost(PATIENCE).until(() -> cluster.f1(name).localRecords.isEmpty());
       assertThat(cluster.endpoint(name, Feed.RECENT).count("clear")).isZero();
     }
   }
 
   @Test
-  void aMemberThatStartsDoesNotCarryOldClearsOutAgain() throws Exception {
+  void restartedMemberDoesNotReplayOldClearsOnItsProxy() throws Exception {
     lead();
     clear("a");
     await().atMost(PATIENCE).until(() -> cluster.f1("c").count("clear") == 1);
     cluster.stop("c");
-    cluster.f1("a").see(session("m", 3));
+    cluster.f1("a").putRecord(session("m", 3));
     cluster.start("c");
     cluster.awaitCounts(1);
     ScriptedEndpoint again = cluster.f1("c");
     await().atMost(PATIENCE).until(() -> write("c", Set.of(Kind.HTTP), null).result() == Result.OK);
     assertThat(again.count("clear")).isZero();
-    assertThat(again.process).hasSize(1);
+    assertThat(again.localRecords).hasSize(1);
 
     await().atMost(PATIENCE).until(() -> clear("c").size() == 1);
-    assertThat(again.process).isEmpty();
+    assertThat(again.localRecords).isEmpty();
   }
 
   @Test
-  void aProcessThatCannotBeClearedIsAWarningUntilItIs() throws Exception {
+  void failedClearWarnsUntilItSucceeds() throws Exception {
     lead();
     cluster.f1("b").unreachable = true;
 
@@ -381,22 +381,22 @@ class OperatorTest {
         .isThrownBy(() -> clear("b"))
         .withMessageContaining("not in reach");
     cluster.awaitCounts(0);
-    assertThat(cluster.warned("b", WarningCode.CLEAR_FAILED)).isTrue();
+    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
     // What goes well behind another feed mends nothing behind this one.
     cluster.node("b").clear(Kind.RECENT, null).get(20, TimeUnit.SECONDS);
-    assertThat(cluster.warned("b", WarningCode.CLEAR_FAILED)).isTrue();
+    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
     cluster.f1("b").unreachable = false;
     clear("b");
-    assertThat(cluster.warned("b", WarningCode.CLEAR_FAILED)).isFalse();
+    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isFalse();
   }
 
   @Test
-  void aFarmThatNobodyKnowsIsNeitherStoppedNorCleared() throws Exception {
+  void rejectsStopAndClearOfUnknownFarm() throws Exception {
     lead();
     Feed typo = Feed.farm("f11");
-    await().atMost(PATIENCE).until(cluster.node("b")::clearsAreReady);
+    await().atMost(PATIENCE).until(cluster.node("b")::isReadyForClears);
 
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("b").execute(new Operation.StopFeed(typo)).get())
@@ -416,7 +416,7 @@ class OperatorTest {
   private Map<Scope, Integer> clear(String node) throws Exception {
     await()
         .atMost(PATIENCE)
-        .until(() -> cluster.nodes.values().stream().allMatch(SyncNode::clearsAreReady));
+        .until(() -> cluster.nodes.values().stream().allMatch(SyncNode::isReadyForClears));
     return cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")).get(20, TimeUnit.SECONDS);
   }
 }

@@ -13,17 +13,18 @@ import org.junit.jupiter.api.Test;
 /** A node that an operator has taken out of service follows, whatever happens to the others. */
 class OutOfServiceTest extends PromotionFixture {
   /** Waits until everybody knows. */
-  private void takeOut(String name) throws Exception {
+  private void enterMaintenance(String name) throws Exception {
     cluster.node(name).takeOutOfService(true);
     await()
         .atMost(PATIENCE)
         .until(
             () ->
                 cluster.nodes.keySet().stream()
-                    .allMatch(each -> says(each, name + " is in maintenance mode")));
+                    .allMatch(
+                        each -> hasMaintenanceWarning(each, name + " is in maintenance mode")));
   }
 
-  private boolean says(String name, String text) {
+  private boolean hasMaintenanceWarning(String name, String text) {
     return cluster.node(name).status().warnings().stream()
         .filter(warning -> warning.code().equals(WarningCode.OUT_OF_SERVICE.word()))
         .anyMatch(warning -> warning.text().contains(text));
@@ -36,9 +37,9 @@ class OutOfServiceTest extends PromotionFixture {
   }
 
   @Test
-  void aLeaderHandsLeadershipOnAndOpensNoEpochWhenItIsElectedAgain() throws Exception {
-    sessionsOfA(1);
-    takeOut("a");
+  void leaderInMaintenanceHandsOverEvenWhenReelected() throws Exception {
+    startWithSessionsOnLeaderA(1);
+    enterMaintenance("a");
     awaitServedByAnotherThan("a");
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
     assertThat(cluster.node("a").status().address().trackWhy()).contains("maintenance");
@@ -48,15 +49,15 @@ class OutOfServiceTest extends PromotionFixture {
     await().atMost(PATIENCE).until(() -> !"a".equals(cluster.node("a").table().ingester()));
     assertThat(cluster.log.transfers()).isNotEmpty().doesNotContain("a");
 
-    cluster.f1(cluster.log.leader()).see(session("later", 5_000));
+    cluster.f1(cluster.log.leader()).putRecord(session("later", 5_000));
     cluster.awaitCount("a", 2);
   }
 
   @Test
-  void nobodyHandsLeadershipToIt() throws Exception {
+  void refusesHandoverToMemberInMaintenance() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
-    takeOut("b");
+    cluster.electAndAwaitIngest("a");
+    enterMaintenance("b");
     for (String asked : new String[] {"a", "b"}) {
       assertThatExceptionOfType(ExecutionException.class)
           .isThrownBy(() -> cluster.node(asked).transfer("b").get())
@@ -68,25 +69,27 @@ class OutOfServiceTest extends PromotionFixture {
   }
 
   @Test
-  void itStaysSoAfterARestartAndServesOnceItIsPutBack() throws Exception {
+  void maintenanceModeSurvivesRestartUntilTurnedOff() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
-    takeOut("b");
+    cluster.electAndAwaitIngest("a");
+    enterMaintenance("b");
     cluster.stop("b");
     cluster.start("b");
     assertThat(cluster.node("b").isOutOfService()).isTrue();
     assertThat(cluster.track("b")).isEqualTo("-254");
 
-    takeOut("a");
-    takeOut("c");
+    enterMaintenance("a");
+    enterMaintenance("c");
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> says("b", "No member serves"));
-    await().atMost(PATIENCE).until(() -> says("a", "b is in maintenance mode. It is the leader"));
+    await().atMost(PATIENCE).until(() -> hasMaintenanceWarning("b", "No member serves"));
+    await()
+        .atMost(PATIENCE)
+        .until(() -> hasMaintenanceWarning("a", "b is in maintenance mode. It is the leader"));
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.ELECTED);
 
     cluster.node("b").takeOutOfService(false);
     cluster.awaitState("b", NodeState.INGESTING);
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    await().atMost(PATIENCE).until(() -> !says("a", "b is in maintenance mode"));
+    await().atMost(PATIENCE).until(() -> !hasMaintenanceWarning("a", "b is in maintenance mode"));
   }
 }

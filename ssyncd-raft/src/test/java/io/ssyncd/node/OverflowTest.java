@@ -17,17 +17,17 @@ class OverflowTest {
   @TempDir Path directory;
 
   @Test
-  void whenMoreChangesThanTheBoundComeTheSourceIsAskedAgainAndNothingIsMissing() throws Exception {
+  void ingestQueueOverflowTriggersResyncWithoutLoss() throws Exception {
     int sessions = FeedIntake.MAX_KEYS + 20_000;
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.startAll();
-      cluster.lead("a");
+      cluster.electAndAwaitIngest("a");
       // A long garbage collection pause would make the leader hand over.
       cluster.log.refuseTransfers(true);
       ScriptedEndpoint pound = cluster.f1("a");
       cluster.log.hold("a");
       for (int i = 0; i < sessions; i++) {
-        pound.see(session("k" + i, i));
+        pound.putRecord(session("k" + i, i));
       }
       assertThat(cluster.node("a").status().queues().get(0).overflows()).isEqualTo(1);
       cluster.log.release("a");

@@ -23,11 +23,11 @@ abstract class PromotionFixture {
   }
 
   /** Three sessions by way of a, which then leads no more. */
-  void sessionsOfA(int count) throws Exception {
+  void startWithSessionsOnLeaderA(int count) throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     for (int i = 0; i < count; i++) {
-      cluster.f1("a").see(session("k" + i, 1_000 + i));
+      cluster.f1("a").putRecord(session("k" + i, 1_000 + i));
     }
     cluster.awaitCounts(count);
   }

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 /** Sinks that fail, are slow or refuse, and what a promotion makes of it. */
 class PromotionSinksTest extends PromotionFixture {
   @Test
-  void aSinkThatFailsIsTriedAgainAndKeepsTheNodeOutOfVerified() throws Exception {
+  void failingSinkIsRetriedAndDelaysPromotion() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
     unreachable(true);
@@ -31,11 +31,11 @@ class PromotionSinksTest extends PromotionFixture {
                     && cluster.f1("a").count("write") > 3);
     NodeStatus status = cluster.node("a").status();
     assertThat(status.state()).isEqualTo(NodeState.WRITING);
-    assertThat(cluster.warned("a", WarningCode.SINK_FAILED)).isTrue();
+    assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isTrue();
     assertThat(cluster.endpoint("a", F2).ingesting()).isFalse();
     unreachable(false);
     cluster.awaitState("a", NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.SINK_FAILED));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
     assertThat(cluster.f1("a").ingesting()).isTrue();
   }
 
@@ -54,17 +54,17 @@ class PromotionSinksTest extends PromotionFixture {
         .singleElement()
         .satisfies(late -> assertThat(late.text()).contains("http f1", "up to 0 "));
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
-    cluster.endpoint("a", F2).see(ScriptedEndpoint.session("f2", "k", 1));
+    cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
     cluster.awaitCounts(1);
     unreachable(false);
     await().atMost(PATIENCE).until(() -> cluster.f1("a").ingesting());
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
     assertThat(cluster.endpoint("a", F2).count("start")).isEqualTo(1);
-    assertThat(cluster.warned("a", WarningCode.PROMOTION_LATE)).isFalse();
+    assertThat(cluster.hasWarning("a", WarningCode.PROMOTION_LATE)).isFalse();
   }
 
   @Test
-  void afterTheDeadlineANodeOfWhichNothingIsWrittenStaysWriting() throws Exception {
+  void leaderStaysInWritingStateAfterDeadlineIfAllSinksFail() throws Exception {
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
     unreachable(true);
@@ -75,12 +75,12 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void aLateLeaderThatLosesItsMajorityIsWritingAgain() throws Exception {
+  void partlyPromotedLeaderReturnsToWritingStateOnQuorumLoss() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
     unreachable(true);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.log.cut("b");
     cluster.log.cut("c");
     cluster.awaitState("a", NodeState.WRITING);
@@ -90,7 +90,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void aSlowSinkHoldsNobodyOfItsKindAndTheNextKindsForTheDeadlineOnly() throws Exception {
+  void slowSinkDelaysOnlyLaterRecordKindsAndOnlyUntilDeadline() throws Exception {
     cluster.feeds = List.of(F1, F2, Feed.RECENT);
     cluster.deadline = Duration.ofMillis(300);
     CountDownLatch gate = new CountDownLatch(1);
@@ -106,7 +106,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void kindsAreWrittenInTheirOrder() throws Exception {
+  void writesRecordKindsInConfiguredOrder() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT, Kind.HTTP);
     CountDownLatch gate = new CountDownLatch(1);
@@ -121,49 +121,49 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void aKindThatIsNotToBeWrittenIsIngestedAllTheSame() throws Exception {
+  void recordKindExcludedFromPromotionIsStillIngested() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     assertThat(cluster.endpoint("a", Feed.RECENT).events).containsExactly("start");
   }
 
   @Test
-  void refusedRecordsDoNotBlock() throws Exception {
-    sessionsOfA(3);
+  void refusedRecordsDoNotBlockPromotion() throws Exception {
+    startWithSessionsOnLeaderA(3);
     cluster.f1("b").refusals = 2;
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     NodeStatus.FeedStatus feed = cluster.node("b").status().feeds().get(0);
     assertThat(feed.sink().state()).isEqualTo("PARTIAL");
     assertThat(feed.sink().lastReports().get(0).refused()).isEqualTo(2);
-    assertThat(cluster.warned("b", WarningCode.SINK_PARTIAL)).isTrue();
+    assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
   }
 
   @Test
-  void whatWasRefusedIsWarnedOfUntilItIsCleared() throws Exception {
-    sessionsOfA(3);
+  void warnsAboutRefusedRecordsUntilTheyAreCleared() throws Exception {
+    startWithSessionsOnLeaderA(3);
     cluster.f1("b").refusals = 2;
-    cluster.lead("b");
-    assertThat(cluster.warned("b", WarningCode.SINK_PARTIAL)).isTrue();
+    cluster.electAndAwaitIngest("b");
+    assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
 
     cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
 
-    await().atMost(PATIENCE).until(() -> !cluster.warned("b", WarningCode.SINK_PARTIAL));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
   }
 
   @Test
-  void aWriteThatFailedOrWasPartialIsNoTroubleOfANodeThatFollows() throws Exception {
+  void clearsSinkWarningsWhenLeaderBecomesFollower() throws Exception {
     cluster.feeds = List.of(F1, F2);
-    sessionsOfA(3);
+    startWithSessionsOnLeaderA(3);
     cluster.f1("b").refusals = 2;
     for (String name : List.of("a", "b", "c")) {
       cluster.endpoint(name, F2).unreachable = true;
     }
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_FAILED));
-    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_PARTIAL));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
 
     cluster.log.elect("a");
 
@@ -171,20 +171,20 @@ class PromotionSinksTest extends PromotionFixture {
         .atMost(PATIENCE)
         .until(
             () ->
-                !cluster.warned("b", WarningCode.SINK_FAILED)
-                    && !cluster.warned("b", WarningCode.SINK_PARTIAL));
+                !cluster.hasWarning("b", WarningCode.SINK_FAILED)
+                    && !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
   }
 
   @Test
-  void aNodeThatLacksWhatBelongsThereIsNotReadyButDegraded() throws Exception {
-    sessionsOfA(3);
+  void leaderMissingRequiredRecordsIsDegraded() throws Exception {
+    startWithSessionsOnLeaderA(3);
     cluster.f1("b").refusals = 2;
     cluster.f1("b").refusal = Reason.UNKNOWN_BACKEND;
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
     cluster.f1("c").refusals = 2;
     cluster.f1("c").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
-    cluster.lead("c");
+    cluster.electAndAwaitIngest("c");
     await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
     assertThat(cluster.node("c").status().address().trackWhy())
         .contains("http f1", " 2 records", Reason.CONFIGURATION_NEWER_THAN_PROCESS.word());
@@ -195,14 +195,14 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void aMismatchIsWrittenOnceMoreAndThenAccepted() throws Exception {
-    sessionsOfA(3);
+  void retriesWriteOnceAfterReadBackMismatch() throws Exception {
+    startWithSessionsOnLeaderA(3);
     cluster.f1("b").mismatches.set(1);
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     assertThat(cluster.f1("b").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
     cluster.f1("c").mismatches.set(100);
-    cluster.lead("c");
+    cluster.electAndAwaitIngest("c");
     assertThat(cluster.f1("c").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("c").status().feeds().get(0).sink().state()).isEqualTo("PARTIAL");
     await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));

@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.lifecycle.NodeTicks;
+import io.ssyncd.node.lifecycle.NodeEventDispatcher;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import java.time.Duration;
@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
 class PromotionTest extends PromotionFixture {
   @Test
   void theLeaderWritesBeforeItIngests() throws Exception {
-    sessionsOfA(3);
-    cluster.lead("b");
+    startWithSessionsOnLeaderA(3);
+    cluster.electAndAwaitIngest("b");
     ScriptedEndpoint pound = cluster.f1("b");
     assertThat(pound.events).startsWith("write", "wrote", "start");
-    assertThat(pound.process).hasSize(3);
+    assertThat(pound.localRecords).hasSize(3);
     assertThat(cluster.f1("a").events).endsWith("stop");
     NodeStatus status = cluster.node("b").status();
     assertThat(status.feeds().get(0).sink().state()).isEqualTo("VERIFIED");
@@ -35,22 +35,22 @@ class PromotionTest extends PromotionFixture {
 
   @Test
   void anEmptyPoundNeverEmptiesTheCluster() throws Exception {
-    sessionsOfA(3);
-    assertThat(cluster.f1("c").process).isEmpty();
-    cluster.lead("c");
+    startWithSessionsOnLeaderA(3);
+    assertThat(cluster.f1("c").localRecords).isEmpty();
+    cluster.electAndAwaitIngest("c");
     cluster.awaitCounts(3);
-    assertThat(cluster.f1("c").process).hasSize(3);
+    assertThat(cluster.f1("c").localRecords).hasSize(3);
     cluster.f1("c").restart();
-    await().atMost(PATIENCE).until(() -> cluster.f1("c").process.size() == 3);
+    await().atMost(PATIENCE).until(() -> cluster.f1("c").localRecords.size() == 3);
     cluster.awaitCounts(3);
   }
 
   @Test
-  void whatIsNewerInThePoundWinsWhenIngestBegins() throws Exception {
-    sessionsOfA(1);
-    cluster.f1("b").see(session("k0", 9_000));
-    cluster.f1("b").see(session("own", 9_000));
-    cluster.lead("b");
+  void newerLocalSessionsWinWhenIngestStarts() throws Exception {
+    startWithSessionsOnLeaderA(1);
+    cluster.f1("b").putRecord(session("k0", 9_000));
+    cluster.f1("b").putRecord(session("own", 9_000));
+    cluster.electAndAwaitIngest("b");
     cluster.awaitCounts(2);
     // The two sessions can be committed in separate batches.
     await()
@@ -62,11 +62,11 @@ class PromotionTest extends PromotionFixture {
 
   @Test
   void aLateBatchOfADeposedLeaderChangesNothing() throws Exception {
-    sessionsOfA(1);
+    startWithSessionsOnLeaderA(1);
     cluster.log.hold("a");
-    cluster.f1("a").see(session("late", 2_000));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 1);
-    cluster.lead("b");
+    cluster.f1("a").putRecord(session("late", 2_000));
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    cluster.electAndAwaitIngest("b");
     cluster.log.release("a");
     long after = cluster.log.entries().size();
     for (SyncNode node : cluster.nodes.values()) {
@@ -77,12 +77,12 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void anOpenOfAnEarlierLeaderThatCommitsLateIsFollowedByANewOneOfTheLeader() throws Exception {
+  void leaderOpensNewEpochAfterLateEpochEntryOfFormerLeader() throws Exception {
     cluster.startAll();
     cluster.log.hold("a");
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 1);
-    cluster.lead("b");
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    cluster.electAndAwaitIngest("b");
     long epoch = cluster.node("b").table().epoch();
     cluster.log.release("a");
     await()
@@ -92,79 +92,79 @@ class PromotionTest extends PromotionFixture {
                 cluster.node("b").table().epoch() > epoch
                     && "b".equals(cluster.node("b").table().ingester())
                     && cluster.node("b").status().state() == NodeState.INGESTING);
-    cluster.f1("b").see(session("k", 1));
+    cluster.f1("b").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.FOLLOWER);
   }
 
   @Test
-  void anOwnOpenOfAnEarlierReignThatCommitsLateDoesNotStopTheLeader() throws Exception {
+  void lateEpochEntryFromOwnEarlierTermDoesNotStopLeader() throws Exception {
     cluster.startAll();
     cluster.log.hold("a");
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 1);
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.heldBy("a") == 2);
+    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 2);
     cluster.log.release("a");
     cluster.awaitState("a", NodeState.INGESTING);
-    cluster.f1("a").see(session("k", 1));
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
   }
 
   @Test
-  void anOpenThatIsLostOrUnansweredIsProposedAgain() throws Exception {
+  void retriesLostOrUnansweredEpochEntry() throws Exception {
     cluster.startAll();
     cluster.log.loseProposals("a", 2);
-    cluster.log.loseAnswers("a", 2);
-    cluster.lead("a");
+    cluster.log.dropResponses("a", 2);
+    cluster.electAndAwaitIngest("a");
     assertThat(cluster.f1("a").events).containsExactly("write", "wrote", "start");
   }
 
   @Test
-  void aLeaderThatIsDeposedInTheMiddleOfAWriteStopsThere() throws Exception {
-    sessionsOfA(10);
-    cluster.f1("b").midGate = new CountDownLatch(1);
+  void deposedLeaderAbortsPromotionWrite() throws Exception {
+    startWithSessionsOnLeaderA(10);
+    cluster.f1("b").midWriteGate = new CountDownLatch(1);
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 5);
-    cluster.lead("c");
+    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 5);
+    cluster.electAndAwaitIngest("c");
     cluster.awaitState("b", NodeState.FOLLOWER);
     assertThat(cluster.f1("b").events).containsExactly("write", "interrupted");
-    assertThat(cluster.f1("b").process).hasSize(5);
+    assertThat(cluster.f1("b").localRecords).hasSize(5);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("IDLE");
-    assertThat(cluster.f1("c").process).hasSize(10);
+    assertThat(cluster.f1("c").localRecords).hasSize(10);
   }
 
   @Test
-  void aWriteStopsWhenTheMajorityIsGoneAlthoughNobodyToldOfANewLeader() throws Exception {
-    sessionsOfA(10);
+  void promotionWriteStopsOnQuorumLossWithoutNewLeader() throws Exception {
+    startWithSessionsOnLeaderA(10);
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").midGate = gate;
+    cluster.f1("b").midWriteGate = gate;
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 5);
+    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 5);
     cluster.log.cut("b");
     Duration lease = cluster.config("b").log().electionTimeout();
     await().pollDelay(lease.multipliedBy(2)).until(() -> true);
     gate.countDown();
     await().atMost(PATIENCE).until(() -> cluster.f1("b").count("fenced") == 1);
-    assertThat(cluster.f1("b").process).hasSize(5);
+    assertThat(cluster.f1("b").localRecords).hasSize(5);
     cluster.log.heal("b");
     cluster.awaitState("b", NodeState.INGESTING);
-    assertThat(cluster.f1("b").process).hasSize(10);
+    assertThat(cluster.f1("b").localRecords).hasSize(10);
   }
 
   @Test
   void withoutAMajorityTheLeaderStopsIngestingAndResumesInTheSameEpoch() throws Exception {
-    sessionsOfA(2);
+    startWithSessionsOnLeaderA(2);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.cut("b");
     cluster.log.cut("c");
     cluster.awaitState("a", NodeState.VERIFIED);
     assertThat(cluster.f1("a").ingesting()).isFalse();
-    assertThat(cluster.warned("a", WarningCode.NO_QUORUM)).isTrue();
+    assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
-    cluster.f1("a").see(session("meanwhile", 5_000));
+    cluster.f1("a").putRecord(session("meanwhile", 5_000));
     cluster.log.heal("b");
     cluster.awaitState("a", NodeState.INGESTING);
     cluster.log.heal("c");
@@ -177,11 +177,11 @@ class PromotionTest extends PromotionFixture {
   /** How soon, in ticks of the node, which are a fifth of an election timeout apart. */
   @Test
   void theFirstTickWithoutAMajorityStopsIngesting() throws Exception {
-    sessionsOfA(1);
+    startWithSessionsOnLeaderA(1);
     List<Boolean> ingesting = new CopyOnWriteArrayList<>();
     cluster.logs.get("a").onStatus =
         status -> {
-          if (!status.quorum() && askedByATick()) {
+          if (!status.quorum() && isCalledFromTick()) {
             ingesting.add(cluster.f1("a").ingesting());
           }
         };
@@ -191,33 +191,33 @@ class PromotionTest extends PromotionFixture {
     assertThat(ingesting.get(0)).isTrue();
     assertThat(ingesting.subList(1, ingesting.size())).containsOnly(false);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
-    assertThat(cluster.warned("a", WarningCode.NO_QUORUM)).isTrue();
+    assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
   }
 
   /** Others ask for the status as well, and do nothing about it. */
-  private static boolean askedByATick() {
+  private static boolean isCalledFromTick() {
     return StackWalker.getInstance()
         .walk(
             frames ->
                 frames.anyMatch(
                     frame ->
-                        frame.getClassName().equals(NodeTicks.class.getName())
+                        frame.getClassName().equals(NodeEventDispatcher.class.getName())
                             && frame.getMethodName().equals("tick")));
   }
 
   @Test
-  void quickRoleChangesNeverLeaveTwoIngests() throws Exception {
+  void rapidRoleChangesNeverStartIngestTwice() throws Exception {
     cluster.startAll();
     for (int i = 0; i < 40; i++) {
       cluster.log.elect("a");
       cluster.log.elect(i % 2 == 0 ? "b" : "c");
-      cluster.f1("b").see(session("k" + i, i));
+      cluster.f1("b").putRecord(session("k" + i, i));
     }
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     await()
         .atMost(PATIENCE)
         .until(() -> !cluster.f1("b").ingesting() && !cluster.f1("c").ingesting());
-    cluster.f1("a").see(session("last", 1));
+    cluster.f1("a").putRecord(session("last", 1));
     await()
         .atMost(PATIENCE)
         .until(() -> cluster.node("c").table().get(session("last", 1).key()) != null);
@@ -240,32 +240,32 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void aPoundThatIsReplacedIsWrittenBeforeItIsIngestedAgain() throws Exception {
-    sessionsOfA(3);
+  void restartedPoundIsRefilledBeforeIngestResumes() throws Exception {
+    startWithSessionsOnLeaderA(3);
     ScriptedEndpoint pound = cluster.f1("a");
     pound.restart();
     await().atMost(PATIENCE).until(() -> pound.count("start") == 2);
     assertThat(pound.events)
         .containsExactly("write", "wrote", "start", "stop", "write", "wrote", "start");
-    assertThat(pound.process).hasSize(3);
+    assertThat(pound.localRecords).hasSize(3);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
     cluster.awaitCounts(3);
   }
 
   @Test
-  void whatAReplacedPoundHadSaidIsInTheNewOne() throws Exception {
-    sessionsOfA(1);
+  void restartedPoundReceivesSessionsThatWereStillUncommitted() throws Exception {
+    startWithSessionsOnLeaderA(1);
     ScriptedEndpoint pound = cluster.f1("a");
     cluster.log.loseProposals("a", 2);
-    pound.see(session("last words", 5_000));
+    pound.putRecord(session("last words", 5_000));
     pound.restart();
     await().atMost(PATIENCE).until(() -> pound.count("start") == 2);
-    assertThat(pound.process).hasSize(2);
+    assertThat(pound.localRecords).hasSize(2);
   }
 
   @Test
-  void aPoundThatFlapsDoesNotSpin() throws Exception {
-    sessionsOfA(1);
+  void burstOfPoundRestartsCausesOneWrite() throws Exception {
+    startWithSessionsOnLeaderA(1);
     ScriptedEndpoint pound = cluster.f1("a");
     for (int i = 0; i < 5; i++) {
       int before = (int) pound.count("start");
@@ -283,58 +283,58 @@ class PromotionTest extends PromotionFixture {
 
   @Test
   void afterAColdStartOfAllNodesTheTableIsWrittenBackBeforeItIsIngested() throws Exception {
-    sessionsOfA(3);
+    startWithSessionsOnLeaderA(3);
     for (String name : List.of("a", "b", "c")) {
       cluster.log.crash(name);
       cluster.stop(name);
       cluster.hosts.put(name, new ScriptedEndpoint.Host());
     }
     cluster.startAll();
-    cluster.lead("c");
-    assertThat(cluster.f1("c").process).hasSize(3);
+    cluster.electAndAwaitIngest("c");
+    assertThat(cluster.f1("c").localRecords).hasSize(3);
     assertThat(cluster.f1("c").events).startsWith("write", "wrote", "start");
     cluster.awaitCounts(3);
   }
 
   @Test
-  void aGapEndsTheEpochAndNothingIsMissingInTheNext() throws Exception {
-    sessionsOfA(1);
+  void batchSequenceGapStartsNewEpochWithoutLoss() throws Exception {
+    startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
-    cluster.log.lie("a", 1);
-    cluster.f1("a").see(session("never committed", 1));
-    await().atMost(PATIENCE).until(() -> cluster.node("a").ingested().mutations() == 2);
-    cluster.f1("a").see(session("own", 2));
+    cluster.log.acknowledgeWithoutCommitting("a", 1);
+    cluster.f1("a").putRecord(session("never committed", 1));
+    await().atMost(PATIENCE).until(() -> cluster.node("a").ingestCounters().mutations() == 2);
+    cluster.f1("a").putRecord(session("own", 2));
     cluster.awaitCounts(3);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.node("a").table().epoch()).isGreaterThan(epoch);
   }
 
   @Test
-  void aBatchInThisNodesNameThatItDoesNotKnowOfEndsTheEpoch() throws Exception {
-    sessionsOfA(1);
+  void unexpectedBatchWithOwnMemberNameStartsNewEpoch() throws Exception {
+    startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
         EntryCodec.encode(
             new Entry.Batch("a", epoch, 2, List.of(new Mutation.Put(session("foreign", 1))))));
     cluster.awaitCounts(2);
-    cluster.f1("a").see(session("own", 2));
+    cluster.f1("a").putRecord(session("own", 2));
     cluster.awaitCounts(3);
     assertThat(cluster.node("a").table().epoch()).isGreaterThan(epoch);
   }
 
   @Test
-  void aForeignOpenWhileThisNodeLeadsIsAnsweredByAnother() throws Exception {
-    sessionsOfA(1);
+  void leaderOpensNewEpochAfterEpochEntryOfAnotherMember() throws Exception {
+    startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(PATIENCE).until(() -> cluster.f1("a").count("start") == 2);
-    cluster.f1("a").see(session("after", 2));
+    cluster.f1("a").putRecord(session("after", 2));
     cluster.awaitCounts(2);
     assertThat(cluster.f1("a").events)
         .containsExactly("write", "wrote", "start", "stop", "write", "wrote", "start");
   }
 
   @Test
-  void everyStepThatIsNoneIsRefused() {
+  void allowsOnlyValidStateTransitions() {
     for (NodeState from : NodeState.values()) {
       for (NodeState to : NodeState.values()) {
         boolean forward = to.ordinal() == from.ordinal() + 1 && from != NodeState.INGESTING;
@@ -344,7 +344,7 @@ class PromotionTest extends PromotionFixture {
                 || from == NodeState.WRITING && to == NodeState.INGESTING
                 || from == NodeState.DRAINING
                     && (to == NodeState.FOLLOWER || to == NodeState.ELECTED);
-        assertThat(PromotionState.isStep(from, to))
+        assertThat(PromotionState.isValidTransition(from, to))
             .as("%s -> %s", from, to)
             .isEqualTo(forward || draining || back);
       }

@@ -43,20 +43,20 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void whatItsPoundLearnedComesToTheClusterAlthoughAnotherWasElected() throws Exception {
+  void sessionsCreatedWithoutQuorumReplicateEvenIfAnotherMemberIsElected() throws Exception {
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    cluster.f1("a").see(session("before", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("before", 1));
     cluster.awaitCounts(1);
 
     cluster.log.cut("b");
     cluster.log.cut("c");
     awaitTrack("a", "50");
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));
-    cluster.f1("a").see(session("alone", 2));
-    cluster.f1("a").see(session("before", 3));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    cluster.f1("a").putRecord(session("alone", 2));
+    cluster.f1("a").putRecord(session("before", 3));
     cluster.log.elect("b");
     cluster.log.heal("c");
     cluster.log.heal("b");
@@ -82,56 +82,56 @@ class QuorumLossRecoveryTest {
                     .get(session("before", 0).key())
                     .equals(session("before", 3)));
     awaitTrack("a", "100");
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.SERVED_ALONE));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
   }
 
   @Test
-  void oneThatTheAddressHasLeftAsksForNothing() throws Exception {
+  void formerVipHolderDoesNotRequestLeadership() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.log.cut("b");
     cluster.log.cut("c");
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(vip);
     cluster.log.heal("c");
     cluster.log.heal("b");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.SERVED_ALONE));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
   @Test
-  void aFollowerThatTheAddressComesToWritesWhatItKnowsAfterTheDeadline() throws Exception {
+  void followerWithVipWritesLastKnownStateAfterDeadline() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
 
     cluster.log.cut("a");
     cluster.log.cut("c");
-    assertThat(cluster.f1("b").process).isEmpty();
+    assertThat(cluster.f1("b").localRecords).isEmpty();
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(vip);
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 1);
+    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 1);
     awaitTrack("b", "50");
     assertThat(cluster.f1("b").count("write")).isEqualTo(1);
     assertThat(cluster.node("b").status().address().trackWhy()).contains("no quorum");
   }
 
   @Test
-  void aMomentOfIngestingBeforeItIsDeposedDoesNotCount() throws Exception {
+  void reclaimsLeadershipIfDeposedBeforeLocalSessionsAreCommitted() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.log.cut("b");
     cluster.log.cut("c");
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));
-    cluster.f1("a").see(session("alone", 2));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    cluster.f1("a").putRecord(session("alone", 2));
     // What it proposes in that moment is lost.
     cluster.log.loseProposals("a", 100);
     cluster.log.heal("c");
@@ -141,7 +141,7 @@ class QuorumLossRecoveryTest {
     await().atMost(PATIENCE).until(() -> cluster.log.transfers().contains("a"));
     cluster.log.loseProposals("a", 0);
     cluster.awaitCounts(1);
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.SERVED_ALONE));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
   }
 
   /** A follower that the address came to, and that serves from what it knew. */
@@ -156,14 +156,14 @@ class QuorumLossRecoveryTest {
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
-    cluster.endpoint("a", F2).see(ScriptedEndpoint.session("f2", "l", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "l", 1));
     cluster.awaitCounts(2);
   }
 
   @Test
-  void aPoundThatWasUnreachableIsWrittenWhenItIsBackAlthoughThereIsNoMajority() throws Exception {
+  void writesPoundThatBecomesReachableWithoutQuorum() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSessions();
     ScriptedEndpoint late = cluster.endpoint("b", F2);
@@ -171,43 +171,43 @@ class QuorumLossRecoveryTest {
     serveAlone("b");
     awaitTrack("b", "50");
     await().atMost(PATIENCE).until(() -> late.count("write") >= 3);
-    assertThat(late.process).isEmpty();
+    assertThat(late.localRecords).isEmpty();
     late.unreachable = false;
-    await().atMost(PATIENCE).until(() -> late.process.size() == 1);
+    await().atMost(PATIENCE).until(() -> late.localRecords.size() == 1);
     assertThat(cluster.f1("b").count("write")).as("of the one that was written").isEqualTo(1);
     assertThat(cluster.node("b").status().quorum()).isFalse();
   }
 
   @Test
-  void aPoundThatIsStartedAnewIsWrittenAgainAlthoughThereIsNoMajority() throws Exception {
+  void refillsRestartedPoundWithoutQuorum() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSessions();
     serveAlone("b");
     awaitTrack("b", "50");
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 1);
+    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 1);
     cluster.f1("b").restart();
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 1);
+    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 1);
     assertThat(cluster.endpoint("b", F2).count("write")).as("of the other one").isEqualTo(1);
   }
 
   @Test
-  void thePoundOfALeaderThatLostItsMajorityIsWrittenAgainAsWell() throws Exception {
+  void refillsRestartedPoundOfLeaderThatLostQuorum() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
-    await().atMost(PATIENCE).until(cluster.node("a")::clearsAreReady);
+    await().atMost(PATIENCE).until(cluster.node("a")::isReadyForClears);
     cluster.log.cut("b");
     cluster.log.cut("c");
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.f1("a").restart();
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").process.size() == 1);
+    await().atMost(PATIENCE).until(() -> cluster.f1("a").localRecords.size() == 1);
     assertThat(cluster.node("a").status().quorum()).isFalse();
   }
 
   @Test
-  void whatAPoundRefusesIsNotWrittenAgainAndAgain() throws Exception {
+  void doesNotRetryRecordsThatPoundRefused() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSessions();
     cluster.f1("b").refusals = 1;
@@ -218,6 +218,6 @@ class QuorumLossRecoveryTest {
     // The other one is tried again meanwhile.
     await().atMost(PATIENCE).until(() -> late.count("write") >= 4);
     assertThat(cluster.f1("b").count("write")).isEqualTo(1);
-    assertThat(cluster.warned("b", WarningCode.SINK_PARTIAL)).isTrue();
+    assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
   }
 }

@@ -27,35 +27,35 @@ class RefusedRecordsLogTest extends PromotionFixture {
 
   @Test
   void warnsAgainOnlyAfterTheRefusalClearedOrItsCauseChanged() throws Exception {
-    sessionsOfA(3);
+    startWithSessionsOnLeaderA(3);
     try (CapturedLog log = CapturedLog.of(SinkHealth.class)) {
       writeOnB(2, Reason.UNKNOWN_BACKEND);
       writeOnB(3, Reason.UNKNOWN_BACKEND);
-      assertThat(log.at(WARN))
+      assertThat(log.messagesAt(WARN))
           .singleElement()
           .asString()
           .contains("http f1", "2 records", "unknown-backend");
 
       writeOnB(1, Reason.ADDRESS_CHANGED);
-      assertThat(log.at(WARN)).hasSize(2).last().asString().contains("address-changed");
+      assertThat(log.messagesAt(WARN)).hasSize(2).last().asString().contains("address-changed");
 
       writeOnB(0, Reason.ADDRESS_CHANGED);
       writeOnB(1, Reason.EXPIRED);
-      assertThat(log.at(WARN)).hasSize(2);
+      assertThat(log.messagesAt(WARN)).hasSize(2);
       writeOnB(1, Reason.ADDRESS_CHANGED);
-      assertThat(log.at(WARN)).hasSize(3);
+      assertThat(log.messagesAt(WARN)).hasSize(3);
     }
   }
 
   @Test
   void aPromotionThatRefusedRecordsIsNotReportedAsComplete() throws Exception {
-    sessionsOfA(3);
+    startWithSessionsOnLeaderA(3);
     cluster.f1("b").refusals = 2;
     try (CapturedLog log = CapturedLog.of(PromotionState.class)) {
-      cluster.lead("b");
-      await().atMost(PATIENCE).until(() -> log.at(INFO).toString().contains("(VERIFIED)"));
+      cluster.electAndAwaitIngest("b");
+      await().atMost(PATIENCE).until(() -> log.messagesAt(INFO).toString().contains("(VERIFIED)"));
 
-      assertThat(log.at(INFO))
+      assertThat(log.messagesAt(INFO))
           .anyMatch(line -> line.contains("2 records could not be restored"))
           .noneMatch(line -> line.contains("promotion is complete"));
     }

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class ScopeReportTest {
   @Test
-  void aFaultOfAllRecordsIsTheExampleOfOne() {
+  void deduplicatesIdenticalExamples() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (int i = 0; i < 50; i++) {
       tally.refused(Reason.NO_CONFIGURATION, "/etc/pound/shop.cfg does not exist");
@@ -24,7 +24,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void eachReasonHasRoomForExamplesOfItsOwn() {
+  void limitsExamplesPerRefusalReason() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (int i = 0; i < 1_000; i++) {
       tally.refused(Reason.UNKNOWN_SERVICE, "session " + i);
@@ -37,7 +37,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void eachThingThatAWriteWouldDoHasRoomForExamplesOfItsOwn() {
+  void limitsExamplesPerPlannedAction() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table("t"));
     for (int i = 0; i < 1_000; i++) {
       String address = "192.0.2." + i;
@@ -53,7 +53,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void whoseBackendIsGoneOrTimeIsOverIsNotMissing() {
+  void recordsWithRemovedBackendOrExpiredTtlAreNotMissing() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (Reason reason : Reason.values()) {
       tally.refused(reason, "one");
@@ -74,7 +74,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void whatHasExpiredIsNoRefusal() {
+  void expiredRecordsDoNotCountAsRefused() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table("t"));
     tally.refused(Reason.EXPIRED, 3, "older than their time");
 

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionSink {
   final Feed feed;
-  public final Map<SessionKey, SessionRecord> process = new ConcurrentHashMap<>();
+  public final Map<SessionKey, SessionRecord> localRecords = new ConcurrentHashMap<>();
 
   /** start, stop, resync, write, wrote, fenced, interrupted, closing, close: in their order. */
   public final List<String> events = new CopyOnWriteArrayList<>();
@@ -53,7 +53,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   volatile @Nullable StandbyIntake standby;
   public volatile @Nullable CountDownLatch gate;
-  public volatile @Nullable CountDownLatch midGate;
+  public volatile @Nullable CountDownLatch midWriteGate;
   volatile @Nullable CountDownLatch closeGate;
   volatile int refusals;
   volatile Reason refusal = Reason.UNKNOWN_SERVICE;
@@ -62,7 +62,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   /** Its link was not tried yet. */
   volatile boolean connecting;
 
-  volatile boolean deaf;
+  volatile boolean sendsNoEvents;
   volatile boolean unwritten;
   volatile @Nullable Warning unprepared;
 
@@ -80,7 +80,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   volatile Predicate<Scope> elsewhere = scope -> false;
 
   /** It holds out in its gates, whoever interrupts it. */
-  volatile boolean stubborn;
+  volatile boolean ignoresInterrupts;
 
   /** What others took from the process, and nobody was told yet. */
   final AtomicReference<Set<Scope>> emptied = new AtomicReference<>(Set.of());
@@ -97,8 +97,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   // ---- the script ----
 
   /** The process got a session, or a newer state of one. */
-  public boolean see(SessionRecord session) {
-    process.put(session.key(), session);
+  public boolean putRecord(SessionRecord session) {
+    localRecords.put(session.key(), session);
     seen.incrementAndGet();
     StandbyIntake queue = standby;
     if (queue != null) {
@@ -109,8 +109,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     return to == null || to.offer(new Mutation.Put(session));
   }
 
-  public void forget(SessionKey key) {
-    process.remove(key);
+  public void deleteRecord(SessionKey key) {
+    localRecords.remove(key);
     Intake to = intake;
     if (to != null) {
       to.offer(new Mutation.Delete(key));
@@ -119,7 +119,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   /** Another process, which knows nothing. */
   public void restart() {
-    process.clear();
+    localRecords.clear();
     unwritten = true;
     Intake to = intake;
     if (to != null) {
@@ -193,7 +193,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
       throw new IOException(feed + " is not in reach");
     }
     SortedMap<Scope, Integer> lost = new TreeMap<>();
-    process.keySet().removeIf(key -> lost.merge(key.scope(), 1, Integer::sum) > 0);
+    localRecords.keySet().removeIf(key -> lost.merge(key.scope(), 1, Integer::sum) > 0);
     return lost;
   }
 
@@ -238,7 +238,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   private void compare(Intake to) {
-    for (SessionRecord session : process.values()) {
+    for (SessionRecord session : localRecords.values()) {
       SessionRecord known = to.table().get(session.key());
       if (known == null || at(known) < at(session)) {
         to.offer(new Mutation.Put(session));
@@ -272,7 +272,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   @Override
   public boolean isDeaf() {
-    return deaf;
+    return sendsNoEvents;
   }
 
   @Override
@@ -314,7 +314,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   private List<ScopeReport> guardedWrite(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     orders.add(order);
-    pass(gate);
+    awaitGate(gate);
     if (unreachable || failures.getAndUpdate(n -> Math.max(0, n - 1)) > 0) {
       throw new IOException(feed + " is not in reach");
     }
@@ -331,7 +331,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     int done = 0;
     for (SessionRecord session : wanted) {
       if (done++ == half) {
-        pass(midGate);
+        awaitGate(midWriteGate);
       }
       if (!order.fence().holds()) {
         throw new FencedException(
@@ -342,11 +342,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
         tally.refused(refusal, "service 9");
       } else if (mismatches.getAndUpdate(n -> Math.max(0, n - 1)) > 0) {
         tally.mismatched("read back otherwise");
-      } else if (process.containsKey(session.key())) {
+      } else if (localRecords.containsKey(session.key())) {
         tally.unchanged(1);
       } else {
         if (!order.dryRun()) {
-          process.put(session.key(), session);
+          localRecords.put(session.key(), session);
         }
         tally.applied(1);
       }
@@ -358,14 +358,14 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     return reports;
   }
 
-  private void pass(@Nullable CountDownLatch gate) throws InterruptedException {
+  private void awaitGate(@Nullable CountDownLatch gate) throws InterruptedException {
     boolean passed = gate == null;
     while (!passed) {
       try {
         gate.await();
         passed = true;
       } catch (InterruptedException e) {
-        if (!stubborn) {
+        if (!ignoresInterrupts) {
           throw e;
         }
       }

@@ -61,7 +61,7 @@ class SessionMergeTest {
 
   private void startLedByA() throws Exception {
     start();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
   }
 
   /** Member a leads without the VIP, which b holds. */
@@ -78,7 +78,7 @@ class SessionMergeTest {
     return new HttpSession(session(key, 0).key(), backend, Bytes.utf8("10.0.0.1"), usedMs);
   }
 
-  private SessionRecord held(String member, String key) {
+  private SessionRecord replicatedSession(String member, String key) {
     return cluster.node(member).table().get(session(key, 0).key());
   }
 
@@ -90,7 +90,7 @@ class SessionMergeTest {
         .depth();
   }
 
-  private double figure(String member, String name) {
+  private double metric(String member, String name) {
     return cluster.node(member).status().feeds().stream()
         .flatMap(feed -> feed.figures().stream())
         .filter(figure -> figure.name().equals(name))
@@ -99,13 +99,13 @@ class SessionMergeTest {
   }
 
   @Test
-  void aFollowersSessionReachesEveryTableAndTheSinkOfAnIngestingLeader() throws Exception {
+  void followerSessionReachesAllMembersAndTheLeadersPound() throws Exception {
     startLedByA();
-    cluster.f1("b").see(session("k", 5));
+    cluster.f1("b").putRecord(session("k", 5));
 
     cluster.awaitCounts(1);
-    until(() -> cluster.f1("a").process.size() == 1);
-    until(() -> figure("b", "sessions_forwarded") == 1 && queued("b") == 0);
+    until(() -> cluster.f1("a").localRecords.size() == 1);
+    until(() -> metric("b", "sessions_forwarded") == 1 && queued("b") == 0);
     assertThat(cluster.f1("a").orders).last().matches(WriteOrder::serving);
     assertThat(cluster.f1("a").count("start")).as("the source was not interrupted").isEqualTo(1);
   }
@@ -115,11 +115,12 @@ class SessionMergeTest {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
     until(() -> kernel.standby != null);
-    kernel.see(new RecentEntry(new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1})), 64, 5));
-    cluster.f1("b").see(session("k", 5));
+    kernel.putRecord(
+        new RecentEntry(new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1})), 64, 5));
+    cluster.f1("b").putRecord(session("k", 5));
 
-    until(() -> cluster.f1("a").process.size() == 1);
-    until(() -> cluster.endpoint("a", Feed.RECENT).process.size() == 1);
+    until(() -> cluster.f1("a").localRecords.size() == 1);
+    until(() -> cluster.endpoint("a", Feed.RECENT).localRecords.size() == 1);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
     assertThat(cluster.endpoint("c", Feed.RECENT).events)
         .as("a member without the VIP does not poll its kernel")
@@ -129,23 +130,23 @@ class SessionMergeTest {
   @Test
   void sessionsOfAMemberWithoutTheVipAreDiscarded() throws Exception {
     startWithVipOnB();
-    cluster.f1("c").see(session("health-check", 5));
+    cluster.f1("c").putRecord(session("health-check", 5));
 
-    until(() -> figure("c", "sessions_without_vip") == 1);
+    until(() -> metric("c", "sessions_without_vip") == 1);
     assertThat(queued("c")).isZero();
-    assertThat(held("a", "health-check")).isNull();
+    assertThat(replicatedSession("a", "health-check")).isNull();
   }
 
   @Test
   void aSessionThatIsReportedAfterTheVipLeftIsStillForwarded() throws Exception {
     long before = System.currentTimeMillis();
     startWithVipOnB();
-    cluster.f1("b").see(session("first", before));
+    cluster.f1("b").putRecord(session("first", before));
     cluster.awaitCounts(1);
     cluster.addresses.get("b").clear();
     until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
 
-    cluster.f1("b").see(session("late", before));
+    cluster.f1("b").putRecord(session("late", before));
     cluster.awaitCounts(2);
   }
 
@@ -159,7 +160,7 @@ class SessionMergeTest {
     until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
 
     RecentKey client = new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1}));
-    kernel.see(new RecentEntry(client, 64, System.currentTimeMillis() + 60_000));
+    kernel.putRecord(new RecentEntry(client, 64, System.currentTimeMillis() + 60_000));
 
     until(() -> cluster.node("a").table().get(client) != null);
   }
@@ -168,12 +169,12 @@ class SessionMergeTest {
   void sessionsSurviveASplitAndTheNewerOneWins() throws Exception {
     startLedByA();
     cluster.log.cut("b");
-    cluster.f1("b").see(onBackend("older", 1, 1_000));
-    cluster.f1("b").see(onBackend("tie", 1, 2_000));
-    cluster.f1("b").see(onBackend("newer", 1, 3_000));
-    cluster.f1("b").see(onBackend("only-here", 1, 1_000));
+    cluster.f1("b").putRecord(onBackend("older", 1, 1_000));
+    cluster.f1("b").putRecord(onBackend("tie", 1, 2_000));
+    cluster.f1("b").putRecord(onBackend("newer", 1, 3_000));
+    cluster.f1("b").putRecord(onBackend("only-here", 1, 1_000));
     for (String key : List.of("older", "tie", "newer")) {
-      cluster.f1("a").see(onBackend(key, 0, 2_000));
+      cluster.f1("a").putRecord(onBackend(key, 0, 2_000));
     }
     cluster.awaitCount("a", 3);
     until(() -> queued("b") == 4);
@@ -181,9 +182,9 @@ class SessionMergeTest {
     cluster.log.heal("b");
     until(() -> queued("b") == 0);
     cluster.awaitCounts(4);
-    assertThat(held("a", "older")).isEqualTo(onBackend("older", 0, 2_000));
-    assertThat(held("a", "tie")).isEqualTo(onBackend("tie", 0, 2_000));
-    assertThat(held("a", "newer")).isEqualTo(onBackend("newer", 1, 3_000));
+    assertThat(replicatedSession("a", "older")).isEqualTo(onBackend("older", 0, 2_000));
+    assertThat(replicatedSession("a", "tie")).isEqualTo(onBackend("tie", 0, 2_000));
+    assertThat(replicatedSession("a", "newer")).isEqualTo(onBackend("newer", 1, 3_000));
   }
 
   @Test
@@ -191,12 +192,12 @@ class SessionMergeTest {
     startLedByA();
     CountDownLatch stalled = new CountDownLatch(1);
     cluster.f1("a").gate = stalled;
-    cluster.f1("b").see(session("k", 1_000));
+    cluster.f1("b").putRecord(session("k", 1_000));
     until(() -> isMerging("c"));
 
     stalled.countDown();
     until(() -> !isMerging("c"));
-    assertThat(cluster.f1("a").process).hasSize(1);
+    assertThat(cluster.f1("a").localRecords).hasSize(1);
   }
 
   private boolean isMerging(String observer) {
@@ -207,49 +208,49 @@ class SessionMergeTest {
   @Test
   void aClearOrPurgeDuringASplitIsNotUndone() throws Exception {
     startLedByA();
-    until(cluster.node("a")::clearsAreReady);
-    cluster.f1("a").see(session("purged", 1_000));
+    until(cluster.node("a")::isReadyForClears);
+    cluster.f1("a").putRecord(session("purged", 1_000));
     cluster.awaitCounts(1);
     cluster.log.cut("b");
-    cluster.f1("b").see(session("purged", 2_000));
+    cluster.f1("b").putRecord(session("purged", 2_000));
     until(() -> queued("b") == 1);
     assertThat(cluster.node("a").purge(record -> true, false)).isNotNull();
     cluster.log.heal("b");
     until(() -> queued("b") == 0);
-    assertThat(held("a", "purged")).isNull();
+    assertThat(replicatedSession("a", "purged")).isNull();
 
     cluster.log.cut("b");
-    cluster.f1("b").see(session("cleared", System.currentTimeMillis()));
-    cluster.f1("b").see(session("used-later", System.currentTimeMillis() + 3_600_000));
+    cluster.f1("b").putRecord(session("cleared", System.currentTimeMillis()));
+    cluster.f1("b").putRecord(session("used-later", System.currentTimeMillis() + 3_600_000));
     until(() -> queued("b") == 2);
     cluster.node("a").clear(Kind.HTTP, null).get(30, TimeUnit.SECONDS);
     cluster.log.heal("b");
     until(() -> queued("b") == 0);
-    assertThat(held("a", "cleared")).isNull();
-    assertThat(held("a", "used-later")).isNotNull();
+    assertThat(replicatedSession("a", "cleared")).isNull();
+    assertThat(replicatedSession("a", "used-later")).isNotNull();
   }
 
   @Test
-  void changesThatADeposedLeaderDidNotCommitReachItsSuccessor() throws Exception {
+  void uncommittedChangesOfADeposedLeaderReachItsSuccessor() throws Exception {
     startLedByA();
     cluster.log.loseProposals("a", Integer.MAX_VALUE);
-    cluster.f1("a").see(session("in-flight", 5));
-    cluster.f1("a").see(session("queued", 5));
+    cluster.f1("a").putRecord(session("in-flight", 5));
+    cluster.f1("a").putRecord(session("queued", 5));
 
-    cluster.lead("b");
+    cluster.electAndAwaitIngest("b");
     cluster.awaitCounts(2);
-    until(() -> cluster.f1("b").process.size() == 2);
+    until(() -> cluster.f1("b").localRecords.size() == 2);
   }
 
   @Test
-  void sessionsThatALeaderMakesWhileItIsRefilledAreCommittedAtOnce() throws Exception {
+  void sessionsCreatedDuringALeaderRefillAreCommittedImmediately() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.f1("a");
     pound.gate = new CountDownLatch(1);
     pound.restart();
     until(() -> pound.writing.get() == 1 && pound.standby != null);
 
-    pound.see(session("during-refill", 5));
+    pound.putRecord(session("during-refill", 5));
     cluster.awaitCounts(1);
     assertThat(pound.writing).hasValue(1);
   }
@@ -258,9 +259,9 @@ class SessionMergeTest {
   void aFailedWriteOfMergedRecordsIsRetried() throws Exception {
     startLedByA();
     cluster.f1("a").failures.set(3);
-    cluster.f1("b").see(session("k", 5));
+    cluster.f1("b").putRecord(session("k", 5));
 
-    until(() -> cluster.f1("a").process.size() == 1);
+    until(() -> cluster.f1("a").localRecords.size() == 1);
     assertThat(cluster.f1("a").failures).hasValue(0);
   }
 
@@ -277,11 +278,11 @@ class SessionMergeTest {
               return CompletableFuture.failedFuture(
                   new IllegalArgumentException("a question of version " + question[0]));
             });
-    cluster.f1("b").see(session("k", 5));
+    cluster.f1("b").putRecord(session("k", 5));
     until(() -> refusals.get() >= 2);
     assertThat(queued("b")).isEqualTo(1);
 
-    cluster.lead("c");
+    cluster.electAndAwaitIngest("c");
     cluster.awaitCounts(1);
   }
 
@@ -289,8 +290,8 @@ class SessionMergeTest {
   void aSourceWithoutStandbyModeRunsOnTheLeaderOnly() throws Exception {
     cluster.hosts.get("b").prepare(F1).supportsStandby = false;
     cluster.startAll();
-    cluster.lead("b");
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("b");
+    cluster.electAndAwaitIngest("a");
     cluster.awaitState("b", NodeState.FOLLOWER);
 
     assertThat(cluster.f1("b").events).containsSubsequence("start", "stop");
@@ -298,16 +299,16 @@ class SessionMergeTest {
   }
 
   @Test
-  void aFollowerThatHoldsTheVipIsKeptCurrent() throws Exception {
+  void standbySyncContinuesOnAFollowerThatHoldsTheVip() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(
             Set.of(Kind.HTTP), Map.of(), Map.of(Kind.HTTP, Duration.ofMillis(20)), 100);
     cluster.addresses.get("c").add(VIP);
     startWithVipOnB();
-    cluster.f1("c").see(session("k", 5));
+    cluster.f1("c").putRecord(session("k", 5));
 
-    until(() -> cluster.f1("b").process.size() == 1);
+    until(() -> cluster.f1("b").localRecords.size() == 1);
     assertThat(cluster.f1("b").orders).last().matches(WriteOrder::serving);
-    assertThat(cluster.warned("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
   }
 }

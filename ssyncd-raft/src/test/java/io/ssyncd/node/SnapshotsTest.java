@@ -33,9 +33,9 @@ class SnapshotsTest {
   void make() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
-    cluster.f1("a").see(session("l", 2));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.f1("a").putRecord(session("l", 2));
     cluster.awaitCounts(2);
   }
 
@@ -65,11 +65,11 @@ class SnapshotsTest {
   }
 
   @Test
-  void whatWasClearedComesBackOnAllMembersAndInTheLeadersPound() throws Exception {
+  void restoreReturnsClearedSessionsToAllMembersAndTheLeadersPound() throws Exception {
     byte[] file = save("b");
     cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)).join();
     cluster.awaitCounts(0);
-    cluster.f1("a").process.clear();
+    cluster.f1("a").localRecords.clear();
     long epoch = cluster.node("a").table().epoch();
 
     RestoreReport report = restore("c", file);
@@ -79,18 +79,18 @@ class SnapshotsTest {
     cluster.awaitCounts(2);
     await().atMost(PATIENCE).until(() -> cluster.node("a").table().epoch() > epoch);
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.f1("a").process).hasSize(2);
+    assertThat(cluster.f1("a").localRecords).hasSize(2);
     awaitEqual();
     // It collects on, in the new epoch.
-    cluster.f1("a").see(session("m", 3));
+    cluster.f1("a").putRecord(session("m", 3));
     cluster.awaitCounts(3);
   }
 
   @Test
-  void sessionsThatLiveAfterTheSaveStayAndOlderOnesGo() throws Exception {
+  void restoreKeepsSessionsUsedAfterTheSnapshotWasSaved() throws Exception {
     byte[] file = save("a");
-    cluster.f1("a").see(session("old", 3));
-    cluster.f1("a").see(session("new", System.currentTimeMillis() + 60_000));
+    cluster.f1("a").putRecord(session("old", 3));
+    cluster.f1("a").putRecord(session("new", System.currentTimeMillis() + 60_000));
     cluster.awaitCounts(4);
     RestoreReport report = restore("a", file);
     assertThat(report.kept()).isEqualTo(1);
@@ -101,9 +101,9 @@ class SnapshotsTest {
   }
 
   @Test
-  void answersThatAreLostDoNotRestoreTwice() throws Exception {
+  void lostResponsesDoNotApplyARestoreTwice() throws Exception {
     byte[] file = save("a");
-    cluster.log.loseAnswers("b", 2);
+    cluster.log.dropResponses("b", 2);
     cluster.log.loseProposals("b", 1);
     assertThat(restore("b", file).saved().records()).isEqualTo(2);
     cluster.awaitCounts(2);
@@ -111,36 +111,38 @@ class SnapshotsTest {
   }
 
   @Test
-  void aDamagedFileChangesNothingAndIsNotLeftUnderWay() throws Exception {
+  void truncatedFileChangesNothingAndLeavesNoUnfinishedRestore() throws Exception {
     byte[] file = save("a");
     String before = cluster.node("a").table().digest(Scope.farm("f1"));
     byte[] cut = Arrays.copyOf(file, file.length - 3);
     assertThatExceptionOfType(UnusableSnapshotException.class)
         .isThrownBy(() -> restore("b", cut))
         .withMessageContaining("before byte " + cut.length);
-    await().atMost(PATIENCE).until(() -> !cluster.warned("b", WarningCode.RESTORE_UNFINISHED));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.RESTORE_UNFINISHED));
     assertThat(cluster.node("a").table().digest(Scope.farm("f1"))).isEqualTo(before);
   }
 
   @Test
-  void aRestoreThatWasBrokenOffIsSeenAndAbandonedOrRepeated() throws Exception {
+  void interruptedRestoreRaisesAWarningAndCanBeAbandonedOrRepeated() throws Exception {
     byte[] file = save("a");
     Entry begin = new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1));
     long unused = cluster.log.commit(EntryCodec.encode(begin));
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.warned(name, WarningCode.RESTORE_UNFINISHED));
+      await()
+          .atMost(PATIENCE)
+          .until(() -> cluster.hasWarning(name, WarningCode.RESTORE_UNFINISHED));
     }
     assertThat(cluster.node("c").abandonRestore()).isTrue();
     assertThat(cluster.node("c").abandonRestore()).isFalse();
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.RESTORE_UNFINISHED));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED));
     cluster.log.commit(
         EntryCodec.encode(new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1))));
     assertThat(restore("a", file).saved().records()).isEqualTo(2);
-    assertThat(cluster.warned("a", WarningCode.RESTORE_UNFINISHED)).isFalse();
+    assertThat(cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED)).isFalse();
   }
 
   @Test
-  void anotherClustersTableIsRefusedUnlessForced() throws Exception {
+  void snapshotOfAnotherClusterIsRejectedUnlessForced() throws Exception {
     byte[] file = save("a");
     // "loopback" stands behind the magic number, the version and its length.
     byte[] other = file.clone();
@@ -156,7 +158,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void moreThanTheBoundIsRefusedBeforeAnythingIsProposed() throws Exception {
+  void snapshotAboveTheRecordLimitIsRejectedBeforeAnyProposal() throws Exception {
     byte[] file = save("a");
     cluster.stop("c");
     cluster.limits = new NodeConfig.Limits(1, 1);
@@ -171,7 +173,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void withoutAMajorityNothingIsSaved() throws Exception {
+  void saveFailsWithoutAQuorum() throws Exception {
     cluster.log.cut("b");
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     assertThatExceptionOfType(LogUnavailableException.class)

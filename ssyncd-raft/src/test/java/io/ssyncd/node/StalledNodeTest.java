@@ -12,9 +12,9 @@ class StalledNodeTest extends PromotionFixture {
   private static final Duration LONG = Duration.ofMillis(300);
 
   @Test
-  void aNodeWhoseThreadStandsStillSaysForHowLong() throws Exception {
+  void reportsHowLongTheNodeThreadHasBeenStalled() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     await().atMost(PATIENCE).until(() -> stalled().compareTo(LONG) < 0);
 
     CountDownLatch held = new CountDownLatch(1);

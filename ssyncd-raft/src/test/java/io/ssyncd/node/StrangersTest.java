@@ -18,7 +18,7 @@ public class StrangersTest {
   @TempDir Path dir;
 
   /** Gives a file, or a link itself, to a stranger: {@code uid} or {@code gid}. */
-  public static void give(Path file, String what) throws IOException {
+  public static void chownToNobody(Path file, String what) throws IOException {
     assumeTrue(
         Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid")),
         "needs root to give files away");
@@ -29,38 +29,38 @@ public class StrangersTest {
     Files.setAttribute(file, "unix:mode", mode);
   }
 
-  private List<String> ways(Path file) throws IOException {
+  private List<String> permissionProblems(Path file) throws IOException {
     return new Strangers().ways(file).stream().map(Strangers.Way::text).toList();
   }
 
   @Test
-  void ownFilesAreNoStrangers() throws IOException {
+  void acceptsFilesOwnedByTheCurrentUser() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     mode(0755, dir);
-    assertThat(ways(file)).isEmpty();
-    assertThat(ways(dir.resolve("not/there"))).isEmpty();
+    assertThat(permissionProblems(file)).isEmpty();
+    assertThat(permissionProblems(dir.resolve("not/there"))).isEmpty();
   }
 
   @Test
-  void whoCanWriteToAFileOrAboveItIsNamedWithTheCure() throws IOException {
+  void reportsWorldWritableFileAndAncestorWithAChmodCommand() throws IOException {
     Path above = Files.createDirectories(dir.resolve("a/b")).getParent();
     Path file = Files.createFile(above.resolve("b/f"));
     mode(0777, above);
     mode(0666, file);
-    assertThat(ways(file))
+    assertThat(permissionProblems(file))
         .containsExactly(
             "every user can write to " + file + "; to fix this: chmod o-w " + file,
             "every user can write to " + above + "; to fix this: chmod o-w " + above);
-    assertThat(ways(above.resolve("missing"))).hasSize(1);
+    assertThat(permissionProblems(above.resolve("missing"))).hasSize(1);
   }
 
   /** In a sticky directory what is there stays, and what is not there yet can be anybody's. */
   @Test
-  void aStickyDirectoryProtectsWhatIsThere() throws IOException {
+  void stickyDirectoryProtectsOnlyExistingFiles() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     mode(01777, dir);
-    assertThat(ways(file)).isEmpty();
-    assertThat(ways(dir.resolve("missing")))
+    assertThat(permissionProblems(file)).isEmpty();
+    assertThat(permissionProblems(dir.resolve("missing")))
         .containsExactly(
             "every user can write to "
                 + dir
@@ -68,32 +68,38 @@ public class StrangersTest {
   }
 
   @Test
-  void aGroupWithoutStrangersIsNone() throws IOException {
+  void groupWriteAccessIsReportedOnlyForUntrustedGroups() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     mode(0775, dir);
     assertThat(new Strangers(dir).ways(file)).isEmpty();
-    give(dir, "gid");
-    assertThat(ways(file)).singleElement().asString().endsWith("chmod g-w " + dir);
+    chownToNobody(dir, "gid");
+    assertThat(permissionProblems(file)).singleElement().asString().endsWith("chmod g-w " + dir);
   }
 
   @Test
-  void anotherOwnerIsAStrangerUnlessItIsHisDaemon() throws IOException {
+  void reportsAnotherOwnerUnlessThatUserRunsTheDaemon() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
-    give(file, "uid");
-    assertThat(ways(file)).singleElement().asString().startsWith("user nobody owns " + file);
+    chownToNobody(file, "uid");
+    assertThat(permissionProblems(file))
+        .singleElement()
+        .asString()
+        .startsWith("user nobody owns " + file);
     assertThat(new Strangers(file).ways(file)).isEmpty();
   }
 
   @Test
-  void aLinkCountsWhereItLiesAndOnlyAStrangersIsNotFollowed() throws IOException {
+  void checksSymlinkDirectoryAndRejectsSymlinksOfOtherUsers() throws IOException {
     Path open = Files.createDirectory(dir.resolve("open"));
     Path link = Files.createSymbolicLink(open.resolve("link"), Files.createFile(dir.resolve("f")));
     assertThat(Strangers.link(link)).isEmpty();
     mode(0777, open);
-    assertThat(ways(link)).singleElement().asString().endsWith("chmod o-w " + open);
+    assertThat(permissionProblems(link)).singleElement().asString().endsWith("chmod o-w " + open);
     mode(0755, open);
-    give(link, "uid");
-    assertThat(ways(link)).singleElement().asString().startsWith("user nobody owns " + link);
+    chownToNobody(link, "uid");
+    assertThat(permissionProblems(link))
+        .singleElement()
+        .asString()
+        .startsWith("user nobody owns " + link);
     assertThat(Strangers.link(link)).get().asString().contains("user nobody");
   }
 }

@@ -7,7 +7,7 @@ import io.ssyncd.log.LoopbackCluster;
 import io.ssyncd.log.LoopbackLog;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.NodeTuning;
-import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
@@ -52,10 +52,10 @@ public final class TestCluster implements AutoCloseable {
       name -> Arrays.stream(Kind.values()).map(hosts.get(name)::factory).toList();
 
   public List<InetAddress> vip = List.of();
-  boolean tracks = true;
+  boolean usesTrackFile = true;
   NodeTuning tuning = tuning();
   boolean follow;
-  boolean hearsKeepalived;
+  boolean usesNotifyFifo;
   Duration holdDown = Duration.ofMillis(60);
   Duration deadline = Duration.ofSeconds(10);
   public NodeConfig.Gate gate = NodeConfig.Gate.PRIORITY;
@@ -82,7 +82,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** That long passes before a silent Pound counts. */
-  static NodeTuning patient(Duration noticeAge) {
+  static NodeTuning tuningWithStatusMaxAge(Duration noticeAge) {
     return tuning(Duration.ofMillis(100), noticeAge);
   }
 
@@ -91,7 +91,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** What an operator wants is soon given up. */
-  static NodeTuning hasty() {
+  static NodeTuning tuningWithShortCommandTimeout() {
     return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofMillis(100));
   }
 
@@ -116,7 +116,8 @@ public final class TestCluster implements AutoCloseable {
 
   /** One that lets everything pass that all releases read. */
   public static UpgradeGate gate(ReplicatedLog log, SessionTable table) {
-    Members members = new Members(log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
+    ClusterMemberView members =
+        new ClusterMemberView(log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     return new UpgradeGate(members, table, List.of());
   }
 
@@ -128,7 +129,7 @@ public final class TestCluster implements AutoCloseable {
         new NodeConfig.Promotion(
             order,
             vip,
-            tracks ? Optional.of(trackFile(name)) : Optional.empty(),
+            usesTrackFile ? Optional.of(trackFile(name)) : Optional.empty(),
             deadline,
             gate,
             new NodeConfig.Following(follows(), fifo(name), List.of(), holdDown)),
@@ -141,12 +142,12 @@ public final class TestCluster implements AutoCloseable {
 
   /** As the configuration file has it by default, unless a test says so. */
   private boolean follows() {
-    return follow || !vip.isEmpty() && !tracks;
+    return follow || !vip.isEmpty() && !usesTrackFile;
   }
 
   /** Where keepalived speaks to a node, if it does. */
   Optional<Path> fifo(String name) {
-    return hearsKeepalived ? Optional.of(directory.resolve(name + ".fifo")) : Optional.empty();
+    return usesNotifyFifo ? Optional.of(directory.resolve(name + ".fifo")) : Optional.empty();
   }
 
   public Path trackFile(String name) {
@@ -214,7 +215,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Elects a member and waits until it ingests. */
-  public void lead(String name) {
+  public void electAndAwaitIngest(String name) {
     log.elect(name);
     awaitState(name, NodeState.INGESTING);
   }
@@ -230,7 +231,7 @@ public final class TestCluster implements AutoCloseable {
     nodes.keySet().forEach(name -> awaitCount(name, sessions));
   }
 
-  public boolean warned(String name, WarningCode code) {
+  public boolean hasWarning(String name, WarningCode code) {
     return node(name).status().warnings().stream().anyMatch(w -> w.code().equals(code.word()));
   }
 
@@ -245,19 +246,19 @@ public final class TestCluster implements AutoCloseable {
   @Override
   public void close() {
     for (ScriptedEndpoint.Host host : hosts.values()) {
-      host.opened.values().forEach(all -> all.forEach(TestCluster::letGo));
+      host.opened.values().forEach(all -> all.forEach(TestCluster::releaseGates));
     }
     log.refuseTransfers(false);
     nodes.values().forEach(SyncNode::close);
     log.close();
   }
 
-  private static void letGo(ScriptedEndpoint endpoint) {
+  private static void releaseGates(ScriptedEndpoint endpoint) {
     if (endpoint.gate != null) {
       endpoint.gate.countDown();
     }
-    if (endpoint.midGate != null) {
-      endpoint.midGate.countDown();
+    if (endpoint.midWriteGate != null) {
+      endpoint.midWriteGate.countDown();
     }
     if (endpoint.closeGate != null) {
       endpoint.closeGate.countDown();

@@ -20,70 +20,70 @@ import org.junit.jupiter.api.Test;
 class UnwrittenRecordsTest extends PromotionFixture {
   private void leadWithSession() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
   }
 
-  private String why(String name) {
+  private String trackValueReason(String name) {
     NodeStatus.AddressStatus told = cluster.node(name).status().address();
     assertThat(told.track()).isEqualTo(100);
     return told.trackWhy();
   }
 
   @Test
-  void thoseOfAStoppedFeedAreNamedOnAllMembersUntilItIsStartedAgain() throws Exception {
+  void allMembersWarnAboutRecordsOfAStoppedFeedUntilItRestarts() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSession();
-    assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isFalse();
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
 
     cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
     cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.warned(name, WarningCode.NOT_WRITTEN));
+      await().atMost(PATIENCE).until(() -> cluster.hasWarning(name, WarningCode.NOT_WRITTEN));
     }
-    cluster.lead("b");
-    assertThat(cluster.f1("b").process).isEmpty();
-    assertThat(why("b")).contains("1 record of http f1", "stopped");
+    cluster.electAndAwaitIngest("b");
+    assertThat(cluster.f1("b").localRecords).isEmpty();
+    assertThat(trackValueReason("b")).contains("1 record of http f1", "stopped");
 
     cluster.node("a").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 1);
-    await().atMost(PATIENCE).until(() -> why("b").endsWith("finished its promotion"));
-    assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isFalse();
+    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 1);
+    await().atMost(PATIENCE).until(() -> trackValueReason("b").endsWith("finished its promotion"));
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
   }
 
   @Test
-  void thoseOfAKindThatAPromotionLeavesOutAreNamed() throws Exception {
+  void warnsAboutRecordsOfAKindExcludedFromPromotion() throws Exception {
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();
-    cluster.lead("b");
-    assertThat(why("b")).contains("1 record of http f1", "promotion.write");
-    assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isTrue();
+    cluster.electAndAwaitIngest("b");
+    assertThat(trackValueReason("b")).contains("1 record of http f1", "promotion.write");
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isTrue();
   }
 
   @Test
   @Tag("long")
-  void thoseThatAnotherSinkTakesInAreWritten() throws Exception {
+  void doesNotWarnAboutRecordsThatAnotherSinkWrites() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();
-    assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isTrue();
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isTrue();
     cluster.endpoint("b", Feed.RECENT).takesIn = Set.of(session("k", 1).key().scope());
-    assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isFalse();
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
   }
 
   @Test
   @Tag("long")
-  void thoseOfAFarmThatOnlyAnotherHostHasAreNamed() throws Exception {
+  void warnsAboutRecordsOfAFarmThatIsNotConfiguredLocally() throws Exception {
     cluster.start("a");
     cluster.start("b");
     cluster.feeds = List.of(F2);
     cluster.start("c");
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
-    cluster.lead("c");
-    assertThat(why("c")).contains("1 record of http f1", "not configured");
-    assertThat(cluster.warned("a", WarningCode.NOT_WRITTEN)).isFalse();
+    cluster.electAndAwaitIngest("c");
+    assertThat(trackValueReason("c")).contains("1 record of http f1", "not configured");
+    assertThat(cluster.hasWarning("a", WarningCode.NOT_WRITTEN)).isFalse();
   }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
-import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -48,16 +48,16 @@ class UpgradeGateTest {
     }
   }
 
-  private boolean reads(String leader) {
+  private boolean readsLabels(String leader) {
     return cluster.f1(leader).intake.readsLabels();
   }
 
   private void awaitOpen(String leader) {
-    await().atMost(PATIENCE).until(() -> reads(leader));
+    await().atMost(PATIENCE).until(() -> readsLabels(leader));
   }
 
   /** Waits until that member's newest notice can have come. */
-  private void awaitNotice(String member) {
+  private void awaitStatusMessage(String member) {
     await()
         .atMost(PATIENCE)
         .until(
@@ -67,41 +67,41 @@ class UpgradeGateTest {
   }
 
   @Test
-  void aMemberThatIsAwayAndAWitnessAreWaitedFor() throws Exception {
+  void gateWaitsForMembersAndWitnessesThatHaveNotReported() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c", "w");
     start("a", "b", "c");
-    cluster.lead("a");
-    awaitNotice("b");
-    awaitNotice("c");
-    assertThat(reads("a")).as("the witness has not spoken").isFalse();
+    cluster.electAndAwaitIngest("a");
+    awaitStatusMessage("b");
+    awaitStatusMessage("c");
+    assertThat(readsLabels("a")).as("the witness has not spoken").isFalse();
     assertThat(cluster.node("a").status().awaited()).as("it may come yet").isEmpty();
     UpgradeGate gate = gate("a");
-    long later = System.nanoTime() + UpgradeGate.PATIENCE.toNanos();
-    assertThat(gate.awaited(true, later)).containsExactly("w");
-    assertThat(gate.awaited(false, later)).as("the leader says so").isEmpty();
+    long later = System.nanoTime() + UpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
+    assertThat(gate.membersBlockingUpgrade(true, later)).containsExactly("w");
+    assertThat(gate.membersBlockingUpgrade(false, later)).as("the leader says so").isEmpty();
 
     start("w");
     awaitOpen("a");
     cluster.log.cut("b");
-    assertThat(reads("a")).as("it has said so").isTrue();
+    assertThat(readsLabels("a")).as("it has said so").isTrue();
     assertThat(cluster.node("a").status().awaited()).isEmpty();
   }
 
   @Test
-  void aMemberThatCameBackWithAnOlderReleaseIsWaitedForByTheNextReign() throws Exception {
+  void downgradedMemberClosesTheGateInTheNextTerm() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b", "c");
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     awaitOpen("a");
     cluster.stop("c");
     cluster.log.log("c").publish(OF_AN_OLDER_RELEASE);
-    assertThat(reads("a")).as("this term may have written some").isTrue();
+    assertThat(readsLabels("a")).as("this term may have written some").isTrue();
 
-    cluster.lead("b");
-    assertThat(reads("b")).isFalse();
+    cluster.electAndAwaitIngest("b");
+    assertThat(readsLabels("b")).isFalse();
     assertThat(cluster.node("b").status().awaited()).containsExactly("c");
     assertThat(cluster.node("a").status().awaited()).containsExactly("c");
-    assertThat(cluster.warned("b", WarningCode.LAG)).isFalse();
+    assertThat(cluster.hasWarning("b", WarningCode.LAG)).isFalse();
 
     start("c");
     awaitOpen("b");
@@ -109,45 +109,50 @@ class UpgradeGateTest {
   }
 
   @Test
-  void whereTheTableHoldsALabelThereIsNobodyToWaitFor() throws Exception {
+  void gateIsOpenIfTheReplicatedStateAlreadyContainsALabel() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b");
-    cluster.lead("a");
-    assertThat(reads("a")).isFalse();
-    cluster.f1("a").see(LABELLED);
+    cluster.electAndAwaitIngest("a");
+    assertThat(readsLabels("a")).isFalse();
+    cluster.f1("a").putRecord(LABELLED);
     cluster.awaitCount("b", 1);
-    assertThat(reads("a")).as("looked at once a term").isFalse();
+    assertThat(readsLabels("a")).as("looked at once a term").isFalse();
 
-    cluster.lead("b");
-    assertThat(reads("b")).isTrue();
+    cluster.electAndAwaitIngest("b");
+    assertThat(readsLabels("b")).isTrue();
     UpgradeGate gate = gate("b");
-    long later = System.nanoTime() + UpgradeGate.PATIENCE.toNanos();
-    assertThat(gate.awaited(true, later)).as("nobody has records of another kind").isEmpty();
+    long later = System.nanoTime() + UpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
+    assertThat(gate.membersBlockingUpgrade(true, later))
+        .as("nobody has records of another kind")
+        .isEmpty();
     assertThat(gate.isOpen(Kind.CUSTOM)).isFalse();
     long now = System.nanoTime();
-    assertThat(gate.awaited(true, now)).as("now somebody has, who waits").containsExactly("c");
+    assertThat(gate.membersBlockingUpgrade(true, now))
+        .as("now somebody has, who waits")
+        .containsExactly("c");
   }
 
   /** As that member's own, but begun now. */
   private UpgradeGate gate(String member) {
-    Members members =
-        new Members(cluster.logs.get(member), member, Duration.ZERO, NodeConfig.CLOCK_LIMIT);
+    ClusterMemberView members =
+        new ClusterMemberView(
+            cluster.logs.get(member), member, Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     return new UpgradeGate(members, (SessionTable) cluster.node(member).table(), List.of());
   }
 
   /** Its feed waits, and holds nobody else. */
   @Test
-  void recordsOfANewKindWaitForTheLastMember() throws Exception {
+  void recordsOfANewKindWaitUntilAllMembersAreUpgraded() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(TestCluster.F1, feed);
     start("a", "b");
     cluster.log.log("c").publish(OF_AN_OLDER_RELEASE);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "a/b"), Bytes.utf8("k"));
 
-    cluster.endpoint("a", feed).see(new OpaqueRecord(key, 1, Bytes.EMPTY));
-    cluster.f1("a").see(TestCluster.session("s", 1));
+    cluster.endpoint("a", feed).putRecord(new OpaqueRecord(key, 1, Bytes.EMPTY));
+    cluster.f1("a").putRecord(TestCluster.session("s", 1));
 
     cluster.awaitCount("b", 1);
     assertThat(cluster.node("a").table().get(key)).isNull();

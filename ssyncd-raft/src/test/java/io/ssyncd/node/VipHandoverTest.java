@@ -24,7 +24,7 @@ class VipHandoverTest {
   private InetAddress vip;
 
   @BeforeEach
-  void aServes() throws Exception {
+  void startWithMemberAServing() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -36,7 +36,7 @@ class VipHandoverTest {
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    cluster.f1("a").see(session("k", 1));
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
   }
 

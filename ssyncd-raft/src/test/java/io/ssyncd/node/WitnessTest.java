@@ -30,7 +30,7 @@ class WitnessTest {
   }
 
   @Test
-  void aWitnessHandsLeadershipOnAndNeverOpensAnEpoch() {
+  void witnessTransfersLeadershipAndNeverOpensAnEpoch() {
     cluster.log.elect("w");
     await().atMost(PATIENCE).until(() -> !"w".equals(cluster.log.leader()));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
@@ -41,8 +41,8 @@ class WitnessTest {
   }
 
   @Test
-  void aWitnessThatFollowsADeadLeaderDoesNotAskThatOneFirst() {
-    cluster.lead("a");
+  void witnessDoesNotChooseThePreviousLeaderAsSuccessor() {
+    cluster.electAndAwaitIngest("a");
     await()
         .atMost(PATIENCE)
         .until(() -> cluster.node("w").status().members().get(0).appliedIndex() != null);
@@ -52,7 +52,7 @@ class WitnessTest {
   }
 
   @Test
-  void aWitnessWithoutAnHeirSaysSoAndTriesAgain() {
+  void witnessRetriesAFailedLeadershipTransfer() {
     cluster.log.refuseTransfers(true);
     cluster.log.elect("w");
     await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
@@ -61,7 +61,7 @@ class WitnessTest {
   }
 
   @Test
-  void aWitnessHasNothingToWriteAndIsHandedNoLeadership() throws Exception {
+  void witnessRejectsWritesAndCannotBeATransferTarget() throws Exception {
     WriteReport report =
         cluster
             .node("w")
@@ -69,7 +69,7 @@ class WitnessTest {
             .get();
     assertThat(report.result()).isEqualTo(WriteReport.Result.REFUSED);
     assertThat(report.errors().get(0)).contains("witness");
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     Assertions.assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("a").transfer("w").get())
         .withCauseInstanceOf(IllegalArgumentException.class);

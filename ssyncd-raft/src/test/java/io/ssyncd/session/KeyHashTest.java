@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 
 class KeyHashTest {
   @Test
-  void orderAgreesWithEquality() {
-    Drawn drawn = Drawn.dense(8);
+  void compareToIsConsistentWithEquals() {
+    RandomRecords drawn = RandomRecords.dense(8);
     for (int i = 0; i < 20_000; i++) {
       Scope farm = Scope.farm(drawn.below(2) == 0 ? "f1" : "f2");
       HttpKey a = (HttpKey) drawn.key(farm);
@@ -26,7 +26,7 @@ class KeyHashTest {
   }
 
   @Test
-  void addressesOfANetworkHardlyCollide() {
+  void addressesOfOneSubnetRarelyCollide() {
     Set<Integer> hashes = new HashSet<>();
     for (int i = 0; i < 1 << 16; i++) {
       hashes.add(Bytes.of((byte) 10, (byte) 0, (byte) (i >> 8), (byte) i).hashCode());
@@ -35,7 +35,7 @@ class KeyHashTest {
   }
 
   @Test
-  void keysThatCollideAsTextDoNotAsBytes() {
+  void keysWithEqualStringHashCodesRarelyCollide() {
     List<String> colliding = List.of("");
     for (int i = 0; i < 16; i++) {
       List<String> longer = new ArrayList<>();

@@ -49,7 +49,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void aRecordThatWasIdleSinceTheWatermarkIsALeftoverAfterASnapshot() throws IOException {
+  void recordIdleSinceTheWatermarkIsStaleAfterASnapshotRestore() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();
@@ -60,7 +60,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void aRecordThatTheTableHoldsIsNoLeftover() {
+  void replicatedRecordIsNeverStale() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);
@@ -80,10 +80,10 @@ class DropWatermarkTest {
   }
 
   @Test
-  void aWatermarkEndsWithItsRequestOnEveryMember() throws IOException {
+  void watermarkExpiresWhenItsRequestIdIsEvicted() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS + 1);
     watermark(Kind.HTTP, SHOP, AT_MS);
-    for (int i = 1; i < RequestMemory.MAX_REQUESTS; i++) {
+    for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {
       apply(new Entry.Open("lb1", UUID.randomUUID()));
     }
     assertThat(table.dropWatermarkMs(SHOP)).hasValue(AT_MS);

@@ -69,7 +69,7 @@ class OtherKindsTest {
     return new Entry.Batch("lb1", 1, sequence, List.of(mutations));
   }
 
-  private static byte[] told(int bytes) {
+  private static byte[] serviceEntry(int bytes) {
     return EntryCodec.encode(new Entry.Service(COUNTER, Bytes.of(new byte[bytes])));
   }
 
@@ -101,11 +101,11 @@ class OtherKindsTest {
   }
 
   @Test
-  void aStateMachineBesideTheTableIsTheSameOnAllMembers() throws Exception {
+  void additionalStateMachineIsIncludedInDigestAndSnapshot() throws Exception {
     String before = table.digest();
 
-    assertThat(table.apply(1, told(0))).isEqualTo(Outcome.CONFLICT);
-    assertThat(table.apply(2, told(70_000))).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(1, serviceEntry(0))).isEqualTo(Outcome.CONFLICT);
+    assertThat(table.apply(2, serviceEntry(70_000))).isEqualTo(Outcome.APPLIED);
 
     assertThat(table.digest()).isNotEqualTo(before);
     assertThat(table.awaitApplied(2)).isCompletedWithValue(2L);
@@ -117,14 +117,14 @@ class OtherKindsTest {
   }
 
   @Test
-  void whoLacksTheStateMachineEndsAndNamesIt() throws Exception {
+  void missingStateMachineFailsWithItsIdInTheMessage() throws Exception {
     SessionTable without = new SessionTable();
-    assertThatThrownBy(() -> without.apply(1, told(1)))
+    assertThatThrownBy(() -> without.apply(1, serviceEntry(1)))
         .isInstanceOf(UnsupportedEntryException.class)
         .hasMessageContaining("state machine 200");
     assertThat(without.appliedIndex()).isZero();
 
-    table.apply(1, told(1));
+    table.apply(1, serviceEntry(1));
     byte[] snapshot = snapshot(table);
     assertThatThrownBy(() -> without.readSnapshot(new ByteArrayInputStream(snapshot)))
         .isInstanceOf(UnusableSnapshotException.class)
@@ -133,7 +133,7 @@ class OtherKindsTest {
 
   /** The first release skips such an entry, so all have to. */
   @Test
-  void aKindThatIsNotNamedAtTheHeadIsSkippedByAll() {
+  void entryWithAKindMissingFromItsHeaderIsMalformed() {
     byte[] clear =
         EntryCodec.encode(
             new Entry.Command(new UUID(1, 2), new Entry.Operation.Clear(Kind.CUSTOM, null)));
@@ -147,7 +147,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void commandsNameTheirKindAtTheHead() throws Exception {
+  void commandsListTheirRecordKindInTheHeader() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     for (Entry.Operation operation :
         List.of(

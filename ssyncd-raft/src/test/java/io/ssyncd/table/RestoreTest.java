@@ -23,7 +23,7 @@ class RestoreTest {
   private static final long SAVED = 1_000;
   private static final UUID REQUEST = new UUID(7, 7);
 
-  private final Rig rig = Rig.opened();
+  private final SessionTableFixture rig = SessionTableFixture.opened();
 
   private static HttpSession session(String key, long atMs) {
     return new HttpSession(
@@ -48,7 +48,7 @@ class RestoreTest {
   }
 
   private static RestoreStep.End end(int parts, HttpSession... sessions) {
-    Rig sum = Rig.opened();
+    SessionTableFixture sum = SessionTableFixture.opened();
     for (HttpSession each : sessions) {
       sum.apply(new Mutation.Put(each));
     }
@@ -63,7 +63,7 @@ class RestoreTest {
   }
 
   @Test
-  void theTableStaysAsItIsUntilTheEndReplacesItAtOnce() {
+  void restoreReplacesTheStateAtomicallyAtTheEndStep() {
     live(session("old", 5));
     HttpSession one = session("one", 10);
     HttpSession two = session("two", 20);
@@ -78,7 +78,7 @@ class RestoreTest {
   }
 
   @Test
-  void whatLivesAfterTheSaveWinsAndWhatIsOlderDoesNot() {
+  void restoreKeepsOnlyRecordsUsedAfterTheSave() {
     live(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
     rig.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
     HttpSession same = session("same", SAVED - 1);
@@ -94,7 +94,7 @@ class RestoreTest {
   }
 
   @Test
-  void batchesOfTheLeaderThatWereUnderWayChangeNothingAfterIt() {
+  void batchesInFlightDuringARestoreAreRejectedAsStale() {
     live(session("a", 1));
     step(new RestoreStep.Begin(SAVED));
     step(end(0));
@@ -114,7 +114,7 @@ class RestoreTest {
   }
 
   @Test
-  void stepsThatComeTwiceOrNotInOrderAreTold() {
+  void detectsDuplicateAndOutOfOrderRestoreSteps() {
     HttpSession one = session("one", 10);
     assertThat(step(part(1, one))).as("without a begin").isEqualTo(Outcome.STALE_EPOCH);
     step(new RestoreStep.Begin(SAVED));
@@ -129,7 +129,7 @@ class RestoreTest {
   }
 
   @Test
-  void anEndThatDoesNotFitLeavesTheTableAlone() {
+  void mismatchedEndStepLeavesTheStateUnchanged() {
     live(session("old", 5));
     HttpSession one = session("one", 10);
     step(new RestoreStep.Begin(SAVED));
@@ -143,7 +143,7 @@ class RestoreTest {
   }
 
   @Test
-  void aNewerRestoreTakesTheOldOnesPlaceAndAnAbandonedOneIsForgotten() {
+  void newRestoreReplacesAPendingOneAndAbandonDiscardsIt() {
     step(new RestoreStep.Begin(SAVED));
     step(part(1, session("one", 1)));
     UUID other = new UUID(8, 8);
@@ -158,14 +158,14 @@ class RestoreTest {
   }
 
   @Test
-  void whatWasGatheredIsInTheDigestAndInSnapshots() throws Exception {
+  void pendingRestoreIsIncludedInDigestAndSnapshots() throws Exception {
     String before = rig.table.digest();
     step(new RestoreStep.Begin(SAVED));
     String begun = rig.table.digest();
     HttpSession one = session("one", 10);
     step(part(1, one));
     assertThat(List.of(before, begun, rig.table.digest())).doesNotHaveDuplicates();
-    rig.table = Rig.restored(rig.snapshot());
+    rig.table = SessionTableFixture.restored(rig.snapshot());
     assertThat(step(part(1, one))).isEqualTo(Outcome.DUPLICATE);
     assertThat(step(end(1, one))).isEqualTo(Outcome.APPLIED);
     assertThat(rig.table.records(Scope.farm("f1"))).containsExactly(one);

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.RecordCodec;
-import io.ssyncd.session.Drawn;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RandomRecords;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import java.io.ByteArrayInputStream;
@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 
 /** The file of {@code ssyncdctl snapshot save}: whole, or refused with the place of the damage. */
 class SavedTableTest {
-  private final Drawn drawn = Drawn.spread();
-  private final Rig rig = Rig.opened();
+  private final RandomRecords drawn = RandomRecords.spread();
+  private final SessionTableFixture rig = SessionTableFixture.opened();
 
   private byte[] saved(int records) throws IOException {
     for (int i = 0; i < records; i++) {
@@ -45,7 +45,7 @@ class SavedTableTest {
   }
 
   @Test
-  void whatIsSavedIsRead() throws Exception {
+  void savedRecordsAreReadBack() throws Exception {
     byte[] file = saved(6_000);
     SavedTable header = new SavedTableReader(new ByteArrayInputStream(file)).header();
     assertThat(header.cluster()).isEqualTo("prod");
@@ -66,7 +66,7 @@ class SavedTableTest {
   }
 
   @Test
-  void everyFlippedByteIsFoundAndItsPlaceNamed() throws Exception {
+  void detectsEveryFlippedByteAndReportsAnOffset() throws Exception {
     byte[] file = saved(30);
     for (int at = 0; at < file.length; at++) {
       for (int flip : new int[] {1, 0x80, 0xFF}) {
@@ -92,7 +92,7 @@ class SavedTableTest {
   }
 
   @Test
-  void damageIsFoundInItsBlock() throws Exception {
+  void reportsCorruptionNearItsOffset() throws Exception {
     byte[] file = saved(6_000);
     file[file.length / 2] ^= 1;
     assertThatThrownBy(() -> read(file))
@@ -106,7 +106,7 @@ class SavedTableTest {
   }
 
   @Test
-  void aNewerFormatIsNamed() throws Exception {
+  void rejectsANewerFormatVersion() throws Exception {
     byte[] file = saved(1);
     file[9] = 3;
     assertThatThrownBy(() -> read(file))

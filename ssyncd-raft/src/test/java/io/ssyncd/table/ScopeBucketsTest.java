@@ -33,7 +33,7 @@ class ScopeBucketsTest {
   }
 
   @Test
-  void everyRecordIsInOneBucketWhateverTheOrder() {
+  void bucketAssignmentIsIndependentOfRecordOrder() {
     List<SessionRecord> all = sessions(5000);
     ScopeBuckets buckets = ScopeBuckets.of(F1, all, 128);
     Collections.shuffle(all, new Random(1));
@@ -51,7 +51,7 @@ class ScopeBucketsTest {
   }
 
   @Test
-  void aRecordThatDiffersChangesItsBucketAlone() {
+  void changedRecordAffectsOnlyItsBucket() {
     List<SessionRecord> all = sessions(1000);
     ScopeBuckets before = ScopeBuckets.of(F1, all, 64);
     all.set(7, session(7, 99));
@@ -65,13 +65,14 @@ class ScopeBucketsTest {
 
   @Test
   void theSumOfTheBucketsIsTheScopesDigest() {
-    ScopeTable table = new ScopeTable(F1, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
+    ScopeRecordStore table =
+        new ScopeRecordStore(F1, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     sessions(300).forEach(table::put);
-    assertThat(ScopeBuckets.of(F1, table.records(), 1).digest(0)).isEqualTo(table.sum());
+    assertThat(ScopeBuckets.of(F1, table.records(), 1).digest(0)).isEqualTo(table.hashSum());
   }
 
   @Test
-  void theirNumberIsAPowerOfTwoWithinBounds() {
+  void bucketCountIsABoundedPowerOfTwo() {
     assertThat(ScopeBuckets.countFor(0)).isEqualTo(1);
     assertThat(ScopeBuckets.countFor(1000)).isEqualTo(16);
     assertThat(ScopeBuckets.countFor(50_000_000)).isEqualTo(ScopeBuckets.MAX_BUCKETS);

@@ -72,7 +72,7 @@ class SessionTableTest {
   }
 
   @Test
-  void sessionsAreCountedByServiceAndAListStaysAsItWas() {
+  void countsSessionsByServiceAndReturnsStableRecordLists() {
     open("lb1");
     apply(batch("lb1", 11, 1, "a", "b"));
     HttpSession other =
@@ -130,7 +130,7 @@ class SessionTableTest {
   }
 
   @Test
-  void whenAnOpenCommitsLate_thenTheEpochIsItsAndTheLeaderHearsOfIt() {
+  void lateOpenEntryStartsANewEpochAndMakesOtherBatchesStale() {
     open("lb2");
     open("lb1");
     assertThat(apply(batch("lb2", 11, 1, "a"))).isEqualTo(Outcome.STALE_EPOCH);
@@ -169,7 +169,7 @@ class SessionTableTest {
     Entry.Command second = command(new Entry.Operation.StartFeed(Feed.RECENT));
     apply(first);
     apply(second);
-    for (int i = 1; i < RequestMemory.MAX_REQUESTS; i++) {
+    for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {
       apply(command(new Entry.Operation.StartFeed(Feed.RECENT)));
     }
     assertThat(table.appliedAt(first.request())).isEmpty();
@@ -210,7 +210,7 @@ class SessionTableTest {
   }
 
   @Test
-  void aPurgeDeletesWhoeverLeads() {
+  void purgeAppliesRegardlessOfTheEpoch() {
     open("lb1");
     apply(batch("lb1", 11, 1, "a"));
     String key = table.records(Scope.farm("f1")).get(0).key().toString();
@@ -240,7 +240,7 @@ class SessionTableTest {
   }
 
   @Test
-  void whatIsNoEntryIsCountedAndSkipped() {
+  void malformedEntryIsCountedAndSkipped() {
     open("lb1");
     String digest = table.digest();
     assertThat(table.apply(++index, new byte[] {1, 1})).isEqualTo(Outcome.MALFORMED);
@@ -258,14 +258,14 @@ class SessionTableTest {
   }
 
   @Test
-  void anIndexThatDoesNotGrowIsABugOfTheLog() {
+  void rejectsANonIncreasingLogIndex() {
     Entry.Open open = open("lb1");
     assertThatThrownBy(() -> table.apply(11, EntryCodec.encode(open)))
         .isInstanceOf(IllegalStateException.class);
   }
 
   @Test
-  void listenersHearOfEveryEntry() {
+  void listenersAreNotifiedOfEveryEntry() {
     List<String> heard = new ArrayList<>();
     table.onApplied((at, entry, outcome) -> heard.add(at + " " + entry + " " + outcome));
     table.onApplied(
@@ -281,7 +281,7 @@ class SessionTableTest {
   }
 
   @Test
-  void whoWaitsForAnEntryIsToldOnceItIsApplied() {
+  void awaitAppliedCompletesWhenTheIndexIsApplied() {
     CompletableFuture<Long> second = table.awaitApplied(12);
     CompletableFuture<Long> first = table.awaitApplied(5);
     assertThat(first).isNotDone();
@@ -295,9 +295,9 @@ class SessionTableTest {
   }
 
   @Test
-  void tooManyWhoWaitAreRefused() {
+  void rejectsWaitersBeyondTheLimit() {
     CompletableFuture<Long> first = table.awaitApplied(100);
-    for (int i = 1; i < IndexWaiters.MAX_WAITERS; i++) {
+    for (int i = 1; i < AppliedIndexWaiters.MAX_WAITERS; i++) {
       assertThat(table.awaitApplied(100)).isNotDone();
     }
     assertThat(table.awaitApplied(100)).isCompletedExceptionally();

@@ -8,13 +8,13 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.log.StateMachine;
-import io.ssyncd.session.Allocated;
-import io.ssyncd.session.Drawn;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RandomRecords;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.session.ThreadAllocations;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FilterInputStream;
@@ -32,11 +32,11 @@ import org.junit.jupiter.api.Test;
 class SnapshotTest {
   private static final int CRC_BYTES = 4;
 
-  private final Drawn drawn = Drawn.spread();
-  private final Rig rig = sample(drawn, 30);
+  private final RandomRecords drawn = RandomRecords.spread();
+  private final SessionTableFixture rig = sample(drawn, 30);
 
-  private static Rig sample(Drawn drawn, int records) {
-    Rig rig = Rig.opened();
+  private static SessionTableFixture sample(RandomRecords drawn, int records) {
+    SessionTableFixture rig = SessionTableFixture.opened();
     rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.farm("f1"))));
     rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StopFeed(Feed.RECENT)));
     for (int i = 0; i < records; i++) {
@@ -53,8 +53,8 @@ class SnapshotTest {
   }
 
   @Test
-  void whatIsWrittenComesBack() throws Exception {
-    SessionTable read = Rig.restored(rig.snapshot());
+  void snapshotRestoresTheCompleteState() throws Exception {
+    SessionTable read = SessionTableFixture.restored(rig.snapshot());
     assertThat(read.digest()).as("%s", drawn).isEqualTo(rig.table.digest());
     assertThat(read.counts()).isEqualTo(rig.table.counts());
     assertThat(read.startedFeeds()).containsExactly(Feed.farm("f1"));
@@ -70,7 +70,7 @@ class SnapshotTest {
   }
 
   @Test
-  void whatIsWrittenLateIsTheTableAsItWasWhenTheSnapshotWasTaken() throws Exception {
+  void snapshotExcludesChangesAppliedAfterItWasTaken() throws Exception {
     String digest = rig.table.digest();
     StateMachine.Snapshot taken = rig.table.takeSnapshot();
     for (int i = 0; i < 100; i++) {
@@ -79,13 +79,15 @@ class SnapshotTest {
     rig.apply(new Entry.Open("lb2", drawn.uuid()));
     ByteArrayOutputStream written = new ByteArrayOutputStream();
     taken.writeTo(written);
-    assertThat(Rig.restored(written.toByteArray()).digest()).as("%s", drawn).isEqualTo(digest);
+    assertThat(SessionTableFixture.restored(written.toByteArray()).digest())
+        .as("%s", drawn)
+        .isEqualTo(digest);
     assertThat(rig.table.digest()).as("%s", drawn).isNotEqualTo(digest);
   }
 
   @Test
   void anEmptyTableComesBackEmpty() throws Exception {
-    SessionTable read = Rig.restored(new Rig().snapshot());
+    SessionTable read = SessionTableFixture.restored(new SessionTableFixture().snapshot());
     assertThat(read.counts()).isEmpty();
     assertThat(read.ingester()).isNull();
     assertThat(read.digest()).isEqualTo(new SessionTable().digest());
@@ -93,11 +95,11 @@ class SnapshotTest {
 
   @Test
   void requestsAreForgottenInTheSameOrderAfterASnapshot() throws Exception {
-    for (int i = 0; i < RequestMemory.MAX_REQUESTS; i++) {
+    for (int i = 0; i < AppliedRequests.MAX_REQUESTS; i++) {
       rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.RECENT)));
     }
-    SessionTable read = Rig.restored(rig.snapshot());
-    Rig other = new Rig();
+    SessionTable read = SessionTableFixture.restored(rig.snapshot());
+    SessionTableFixture other = new SessionTableFixture();
     other.table = read;
     for (int i = 0; i < 10; i++) {
       Entry next = new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.RECENT));
@@ -122,7 +124,7 @@ class SnapshotTest {
   }
 
   @Test
-  void listenersAndThoseWhoWaitHearOfTheSnapshot() throws Exception {
+  void restoringASnapshotNotifiesListenersAndWaiters() throws Exception {
     SessionTable read = new SessionTable();
     List<Long> restored = new ArrayList<>();
     read.onApplied(
@@ -148,7 +150,7 @@ class SnapshotTest {
       for (int flip : new int[] {1, 0x80, 0xFF}) {
         byte[] damaged = snapshot.clone();
         damaged[at] ^= (byte) flip;
-        refused(damaged);
+        assertRejected(damaged);
       }
     }
   }
@@ -157,35 +159,35 @@ class SnapshotTest {
   void everyTruncationIsFound() {
     byte[] snapshot = rig.snapshot();
     for (int length = 0; length < snapshot.length; length++) {
-      refused(Arrays.copyOf(snapshot, length));
+      assertRejected(Arrays.copyOf(snapshot, length));
     }
   }
 
   @Test
   void bytesAfterTheEndAreFound() {
     byte[] snapshot = rig.snapshot();
-    assertThat(refused(Arrays.copyOf(snapshot, snapshot.length + 1)))
+    assertThat(assertRejected(Arrays.copyOf(snapshot, snapshot.length + 1)))
         .hasMessageContaining("follows the end")
         .hasMessageContaining("byte " + snapshot.length);
   }
 
   @Test
-  void anotherVersionIsNamed() {
+  void rejectsAnUnsupportedSnapshotVersion() {
     byte[] snapshot = rig.snapshot();
     snapshot[9] = 4;
-    assertThat(refused(snapshot)).hasMessageContainingAll("version 4", "up to 3");
+    assertThat(assertRejected(snapshot)).hasMessageContainingAll("version 4", "up to 3");
   }
 
   @Test
-  void whenTheChecksumIsRightButTheRecordsAreNot_thenTheDigestTells() {
+  void digestDetectsCorruptRecordsWithAValidChecksum() {
     byte[] snapshot = rig.snapshot();
     int lastByteOfARecord = snapshot.length - CRC_BYTES - 8 - 1;
     snapshot[lastByteOfARecord] ^= 1;
-    assertThat(refused(sealed(snapshot))).hasMessageContaining("digest");
+    assertThat(assertRejected(withValidChecksum(snapshot))).hasMessageContaining("digest");
   }
 
   @Test
-  void absurdCountsCostNothing() {
+  void corruptCountsCauseNoLargeAllocation() {
     byte[] snapshot = rig.snapshot();
     int counts = 8 + 2 + 3 * 8 + 1 + 4;
     for (int at = counts; at + 4 < snapshot.length; at++) {
@@ -195,24 +197,24 @@ class SnapshotTest {
         if (Arrays.equals(damaged, snapshot)) {
           continue;
         }
-        refused(damaged); // The first time pays for classes and messages.
-        long before = Allocated.bytes();
-        refused(damaged);
-        assertThat(Allocated.bytes() - before).isLessThan(2 << 20);
+        assertRejected(damaged); // The first time pays for classes and messages.
+        long before = ThreadAllocations.bytes();
+        assertRejected(damaged);
+        assertThat(ThreadAllocations.bytes() - before).isLessThan(2 << 20);
       }
     }
   }
 
   @Test
-  void aCountBeyondItsBoundIsNamed() {
-    byte[] snapshot = new Rig().snapshot();
+  void rejectsACountAboveItsLimit() {
+    byte[] snapshot = new SessionTableFixture().snapshot();
     int requests = 8 + 2 + 3 * 8 + 1 + 4 + 4;
-    ByteBuffer.wrap(snapshot).putInt(requests, RequestMemory.MAX_REQUESTS + 1);
-    assertThat(refused(snapshot)).hasMessageContaining("4097").hasMessageContaining("4096");
+    ByteBuffer.wrap(snapshot).putInt(requests, AppliedRequests.MAX_REQUESTS + 1);
+    assertThat(assertRejected(snapshot)).hasMessageContaining("4097").hasMessageContaining("4096");
   }
 
   @Test
-  void whenTheDiskIsFull_thenTheWriterSaysSo() {
+  void writeFailsWhenTheDiskIsFull() {
     OutputStream full =
         new OutputStream() {
           @Override
@@ -226,7 +228,7 @@ class SnapshotTest {
   }
 
   /** Tries to restore into a table that holds something, which has to stay. */
-  private Throwable refused(byte[] snapshot) {
+  private Throwable assertRejected(byte[] snapshot) {
     String before = held.table.digest();
     Throwable thrown =
         catchThrowable(() -> held.table.readSnapshot(new ByteArrayInputStream(snapshot)));
@@ -239,16 +241,16 @@ class SnapshotTest {
     return thrown;
   }
 
-  private final Rig held = held();
+  private final SessionTableFixture held = held();
 
-  private Rig held() {
-    Rig some = Rig.opened();
+  private SessionTableFixture held() {
+    SessionTableFixture some = SessionTableFixture.opened();
     some.apply(new Mutation.Put(drawn.record(Scope.farm("old"))));
     some.apply(new Mutation.Put(drawn.record(Scope.farm("old"))));
     return some;
   }
 
-  private static byte[] sealed(byte[] snapshot) {
+  private static byte[] withValidChecksum(byte[] snapshot) {
     CRC32C crc = new CRC32C();
     crc.update(snapshot, 0, snapshot.length - CRC_BYTES);
     ByteBuffer.wrap(snapshot).putInt(snapshot.length - CRC_BYTES, (int) crc.getValue());

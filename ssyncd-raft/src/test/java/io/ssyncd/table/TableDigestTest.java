@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Drawn;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RandomRecords;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
@@ -47,7 +47,7 @@ class TableDigestTest {
   }
 
   @Test
-  void whatIsInAnotherFieldIsAnotherRecord() {
+  void valuesInDifferentFieldsGiveDifferentHashes() {
     List<SessionRecord> alike = new ArrayList<>();
     alike.add(http("f1", 1, 2, "k", 3, 4));
     alike.add(http("f1", 2, 1, "k", 3, 4));
@@ -67,7 +67,7 @@ class TableDigestTest {
   }
 
   @Test
-  void recordsThatChangePlacesChangeTheSum() {
+  void swappingBackendsOrFarmsChangesTheDigest() {
     long as = of(http("f1", 0, 0, "a", 1, 5)) + of(http("f1", 0, 0, "b", 2, 5));
     long swapped = of(http("f1", 0, 0, "a", 2, 5)) + of(http("f1", 0, 0, "b", 1, 5));
     assertThat(as).isNotEqualTo(swapped);
@@ -77,7 +77,7 @@ class TableDigestTest {
   }
 
   @Test
-  void zerosCount() {
+  void zeroFilledInputsOfDifferentLengthsHashDifferently() {
     Set<Long> hashes = new HashSet<>();
     for (int length = 0; length < 64; length++) {
       hashes.add(TableDigest.hash(0, new byte[64], length));
@@ -87,7 +87,7 @@ class TableDigestTest {
 
   @Test
   void aBitOfTheInputFlipsHalfOfTheHash() {
-    Drawn drawn = Drawn.spread();
+    RandomRecords drawn = RandomRecords.spread();
     int[] flips = new int[64];
     int trials = 0;
     for (int round = 0; round < 200; round++) {
@@ -111,7 +111,7 @@ class TableDigestTest {
   }
 
   @Test
-  void recordsThatHardlyDifferSpreadEvenly() {
+  void hashesOfSimilarRecordsAreEvenlyDistributed() {
     int records = 1 << 16;
     int[] low = new int[256];
     int[] high = new int[256];
@@ -131,23 +131,23 @@ class TableDigestTest {
   }
 
   @Test
-  void theOrderInWhichRecordsCameDoesNotMatter() {
-    Drawn drawn = Drawn.spread();
+  void digestIsIndependentOfInsertionOrder() {
+    RandomRecords drawn = RandomRecords.spread();
     List<Mutation> puts = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
       puts.add(new Mutation.Put(drawn.record(drawn.scope())));
     }
-    Rig one = Rig.opened();
+    SessionTableFixture one = SessionTableFixture.opened();
     puts.forEach(put -> one.apply(put));
     Collections.shuffle(puts, new Random(drawn.any()));
-    Rig other = Rig.opened();
+    SessionTableFixture other = SessionTableFixture.opened();
     puts.forEach(put -> other.apply(put));
     assertThat(other.table.digest()).as("%s", drawn).isEqualTo(one.table.digest());
   }
 
   @Test
-  void aRecordThatGoesTakesItsHashWithIt() {
-    Rig rig = Rig.opened();
+  void deletingARecordRestoresThePreviousDigest() {
+    SessionTableFixture rig = SessionTableFixture.opened();
     Scope farm = Scope.farm("f1");
     rig.apply(new Mutation.Put(http("f1", 0, 0, "a", 1, 5)));
     String before = rig.table.digest(farm);
@@ -161,9 +161,9 @@ class TableDigestTest {
   }
 
   @Test
-  void theTotalCoversAllThatIsReplicated() {
+  void totalDigestCoversAllReplicatedState() {
     Set<String> digests = new HashSet<>();
-    Rig rig = new Rig();
+    SessionTableFixture rig = new SessionTableFixture();
     digests.add(rig.table.digest());
     rig.apply(new Entry.Open("lb1", new UUID(0, 1)));
     digests.add(rig.table.digest());
@@ -185,8 +185,8 @@ class TableDigestTest {
 
   /** Members of different releases compare digests: they change only with the entries' version. */
   @Test
-  void theDigestIsThisAndNoOther() {
-    Rig rig = Rig.opened();
+  void digestMatchesTheReleasedValues() {
+    SessionTableFixture rig = SessionTableFixture.opened();
     rig.apply(new Mutation.Put(http("f1", 1, 300, "abc", 2, 1_795_230_816_000L)));
     rig.apply(new Mutation.Put(recent("T1", 64, 1_795_230_816_000L)));
     assertThat(rig.table.digest(Scope.farm("f1"))).isEqualTo("31bfcb063a389029");

@@ -30,7 +30,7 @@ class TableMemoryTest {
 
   @ParameterizedTest
   @ValueSource(ints = {100_000, 1_000_000})
-  void sessionsWithKeysOf32BytesThatWereRefreshed(int records) throws IOException {
+  void refreshedSessionsStayWithinTheMemoryLimit(int records) throws IOException {
     IntFunction<Mutation> put =
         i ->
             new Mutation.Put(
@@ -44,7 +44,7 @@ class TableMemoryTest {
 
   @ParameterizedTest
   @ValueSource(ints = {100_000, 1_000_000})
-  void entriesOfKernelTablesWithOneStamp(int records) throws IOException {
+  void recentEntriesStayWithinTheMemoryLimit(int records) throws IOException {
     IntFunction<Mutation> put =
         i ->
             new Mutation.Put(
@@ -58,14 +58,14 @@ class TableMemoryTest {
   private static void measure(String what, int records, IntFunction<Mutation> put)
       throws IOException {
     long before = used();
-    Rig rig = Rig.opened();
+    SessionTableFixture rig = SessionTableFixture.opened();
     fill(rig, records, put);
     fill(rig, records, put);
     double filled = (double) (used() - before) / records;
     byte[] snapshot = rig.snapshot();
     rig.table = new SessionTable();
     long beforeRestore = used();
-    rig.table = Rig.restored(snapshot);
+    rig.table = SessionTableFixture.restored(snapshot);
     double restored = (double) (used() - beforeRestore) / records;
     log.info("{} {}: {} bytes each, {} restored", records, what, filled, restored);
     assertThat(filled).isLessThan(MOST_BYTES);
@@ -74,7 +74,7 @@ class TableMemoryTest {
     assertThat(snapshot).isNotEmpty();
   }
 
-  private static void fill(Rig rig, int records, IntFunction<Mutation> put) {
+  private static void fill(SessionTableFixture rig, int records, IntFunction<Mutation> put) {
     for (int from = 0; from < records; from += BATCH) {
       List<Mutation> batch = new ArrayList<>();
       for (int i = from; i < from + BATCH; i++) {

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.RecordCodec;
-import io.ssyncd.session.Drawn;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RandomRecords;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -25,12 +25,12 @@ class TableModelTest {
   /** Into one entry, be they the largest that there are. */
   private static final int ALWAYS_FIT = 3;
 
-  private final Drawn drawn = Drawn.dense(60);
+  private final RandomRecords drawn = RandomRecords.dense(60);
   private final Map<SessionKey, SessionRecord> model = new HashMap<>();
-  private final Rig rig = Rig.opened();
+  private final SessionTableFixture rig = SessionTableFixture.opened();
 
   @Test
-  void theTableIsWhatANaiveMapIs() throws Exception {
+  void tableBehavesLikeAHashMap() throws Exception {
     for (int step = 0; step < 2_000; step++) {
       List<Mutation> mutations = new ArrayList<>();
       for (int i = drawn.below(20); i > 0; i--) {
@@ -87,14 +87,15 @@ class TableModelTest {
 
   private String digest(Scope scope, List<SessionRecord> records) {
     Collections.shuffle(records, new Random(drawn.any()));
-    ScopeTable fresh = new ScopeTable(scope, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
+    ScopeRecordStore fresh =
+        new ScopeRecordStore(scope, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     records.forEach(fresh::put);
-    return TableDigest.text(fresh.sum());
+    return TableDigest.toHex(fresh.hashSum());
   }
 
   private void throughASnapshot() throws Exception {
     String digest = rig.table.digest();
-    rig.table = Rig.restored(rig.snapshot());
+    rig.table = SessionTableFixture.restored(rig.snapshot());
     assertThat(rig.table.digest()).as("%s", drawn).isEqualTo(digest);
   }
 }

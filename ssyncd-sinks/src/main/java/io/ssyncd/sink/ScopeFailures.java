@@ -10,25 +10,26 @@ import org.jspecify.annotations.Nullable;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ScopeFailures {
-  private final String what;
-  private final String done;
+  private final String noun;
+  private final String action;
   private @Nullable IOException first;
 
   /**
    * Creates an empty collector.
    *
-   * @param what the noun for messages, such as "table" or "map"
-   * @param done the past participle for messages, such as "written" in "table T cannot be written"
+   * @param noun the noun for messages, such as "table" or "map"
+   * @param action the past participle for messages, such as "written" in "table T cannot be
+   *     written"
    */
-  public ScopeFailures(String what, String done) {
-    this.what = what;
-    this.done = done;
+  public ScopeFailures(String noun, String action) {
+    this.noun = noun;
+    this.action = action;
   }
 
   /** Records that the operation failed for the given table or map. */
   public void add(String table, IOException why) {
     IOException named =
-        new IOException(what + " " + table + " cannot be " + done + ": " + why, why);
+        new IOException(noun + " " + table + " cannot be " + action + ": " + why, why);
     if (first == null) {
       first = named;
     } else {

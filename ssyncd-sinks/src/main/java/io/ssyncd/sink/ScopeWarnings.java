@@ -67,10 +67,10 @@ public final class ScopeWarnings {
    */
   public void end(WriteOrder order) {
     warnings.putAll(found);
-    warnings.keySet().removeIf(old -> isAbout(order, old) && !found.containsKey(old));
+    warnings.keySet().removeIf(old -> isCoveredBy(order, old) && !found.containsKey(old));
   }
 
-  private boolean isAbout(WriteOrder order, Subject subject) {
+  private boolean isCoveredBy(WriteOrder order, Subject subject) {
     return subject.table().isEmpty() || order.wants(new Scope(kind, subject.table()));
   }
 

@@ -34,11 +34,11 @@ public final class MergingCluster implements AutoCloseable {
   private final Feed feed;
 
   /**
-   * @param keptCurrent whether followers write their sinks
+   * @param standbySync whether followers write their sinks
    * @param open makes the endpoint of a member
    */
   public MergingCluster(
-      Path directory, Feed feed, boolean keptCurrent, Function<String, Endpoint> open)
+      Path directory, Feed feed, boolean standbySync, Function<String, Endpoint> open)
       throws LogRefusedException {
     this.feed = feed;
     Kind kind = feed.kind();
@@ -47,7 +47,7 @@ public final class MergingCluster implements AutoCloseable {
     nodes.order = List.of(kind);
     nodes.vip = List.of(VIP);
     nodes.endpoints = name -> List.of(factory(kind, name, open));
-    if (keptCurrent) {
+    if (standbySync) {
       nodes.materialise =
           new NodeConfig.Materialise(
               Set.of(kind), Map.of(), Map.of(kind, Duration.ofMillis(50)), 100);
@@ -57,7 +57,7 @@ public final class MergingCluster implements AutoCloseable {
     for (String name : MEMBERS) {
       nodes.start(name);
     }
-    nodes.lead("a");
+    nodes.electAndAwaitIngest("a");
   }
 
   private static EndpointFactory factory(Kind kind, String name, Function<String, Endpoint> open) {
@@ -79,7 +79,7 @@ public final class MergingCluster implements AutoCloseable {
   }
 
   /** Puts the VIP on these members and takes it from the others. */
-  public void vipOn(String... holders) {
+  public void assignVipTo(String... holders) {
     for (String name : MEMBERS) {
       boolean holds = List.of(holders).contains(name);
       nodes.addresses.get(name).retainAll(holds ? Set.of(VIP) : Set.of());
@@ -107,7 +107,7 @@ public final class MergingCluster implements AutoCloseable {
   }
 
   /** How many records leaders have acknowledged to a member. */
-  public long forwarded(String member) {
+  public long forwardedRecordCount(String member) {
     return (long)
         nodes.node(member).status().feeds().stream()
             .flatMap(status -> status.figures().stream())

@@ -24,12 +24,13 @@ public final class AcknowledgedSessions implements AutoCloseable {
    * Starts watching each running daemon that is not watched yet. The daemons must already accept
    * control connections.
    */
-  public AcknowledgedSessions watch(Cluster cluster) {
+  public AcknowledgedSessions watch(DaemonCluster cluster) {
     try {
-      for (Member member : cluster.running()) {
+      for (DaemonMember member : cluster.running()) {
         if (!streamsByPid.containsKey(member.daemon().pid())) {
           streamsByPid.put(
-              member.daemon().pid(), WatchStream.open(member.control(), firstSeen::putIfAbsent));
+              member.daemon().pid(),
+              WatchStream.open(member.controlSocket(), firstSeen::putIfAbsent));
         }
       }
       return this;
@@ -57,7 +58,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
    * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
    * if there is none.
    */
-  public OptionalLong firstOf(String prefix) {
+  public OptionalLong firstSeenNanos(String prefix) {
     return firstSeen.entrySet().stream()
         .filter(seen -> seen.getKey().startsWith(prefix))
         .mapToLong(Map.Entry::getValue)
@@ -65,11 +66,11 @@ public final class AcknowledgedSessions implements AutoCloseable {
   }
 
   /** Returns the acknowledged keys that are missing from the member's replicated state, sorted. */
-  public Set<String> missingIn(Member member, String farm) {
+  public Set<String> missingIn(DaemonMember member, String farm) {
     Set<String> missing = new TreeSet<>(firstSeen.keySet());
     try {
       ControlCall.Reply table =
-          member.ask(
+          member.sendRequest(
               ControlCall.request("show")
                   .put("kind", "http")
                   .put("scope", farm)

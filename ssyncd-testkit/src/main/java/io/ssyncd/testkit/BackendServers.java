@@ -30,7 +30,7 @@ public final class BackendServers implements Closeable {
 
   /** Starts the HTTP server for one backend. */
   public void start(Farm.Backend backend) throws IOException {
-    byte[] body = FarmChange.name(backend).getBytes(StandardCharsets.US_ASCII);
+    byte[] body = FarmChange.backendName(backend).getBytes(StandardCharsets.US_ASCII);
     InetAddress address = InetAddress.getByName(backend.content());
     HttpServer server = HttpServer.create(new InetSocketAddress(address, backend.port()), BACKLOG);
     server.setExecutor(threads);
@@ -43,12 +43,12 @@ public final class BackendServers implements Closeable {
           }
         });
     server.start();
-    servers.put(FarmChange.name(backend), server);
+    servers.put(FarmChange.backendName(backend), server);
   }
 
   /** Stops a backend's HTTP server, so that connections to it are refused. */
   void stop(Farm.Backend backend) {
-    HttpServer server = servers.remove(FarmChange.name(backend));
+    HttpServer server = servers.remove(FarmChange.backendName(backend));
     if (server != null) {
       server.stop(0);
     }

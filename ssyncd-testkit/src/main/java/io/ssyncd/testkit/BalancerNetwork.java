@@ -7,7 +7,7 @@ import java.util.List;
 
 /**
  * A test network in which each balancer has its own network namespace and kernel tables. A bridge
- * in a separate namespace connects them. Requires root; see {@link NetworkNamespace#allowed}.
+ * in a separate namespace connects them. Requires root; see {@link NetworkNamespace#isPermitted}.
  */
 public final class BalancerNetwork implements AutoCloseable {
   /** Prefix of all IP addresses in this network. The balancers use the lowest host numbers. */
@@ -29,7 +29,7 @@ public final class BalancerNetwork implements AutoCloseable {
       network.bridge.run("ip", "link", "add", "br0", "type", "bridge");
       network.bridge.run("ip", "link", "set", "br0", "up");
       for (int i = 1; i <= balancers; i++) {
-        network.plugIn(i);
+        network.addBalancer(i);
       }
       return network;
     } catch (IOException | InterruptedException | RuntimeException e) {
@@ -38,7 +38,7 @@ public final class BalancerNetwork implements AutoCloseable {
     }
   }
 
-  private void plugIn(int number) throws IOException, InterruptedException {
+  private void addBalancer(int number) throws IOException, InterruptedException {
     NetworkNamespace balancer = NetworkNamespace.create();
     namespaces.add(balancer);
     String port = "port" + number;
@@ -63,15 +63,16 @@ public final class BalancerNetwork implements AutoCloseable {
    * Connects this process's network namespace to the bridge and gives it the addresses. The process
    * should run in a private namespace ({@code unshare -n}).
    */
-  public void plugInThisProcess(Iterable<String> addresses)
+  public void attachCurrentProcess(Iterable<String> addresses)
       throws IOException, InterruptedException {
     String pid = Long.toString(ProcessHandle.current().pid());
     bridge.run("ip", "link", "add", "port0", "type", "veth", "peer", "name", "eth0", "netns", pid);
     bridge.run("ip", "link", "set", "port0", "master", "br0", "up");
-    Command.run(List.of("ip", "link", "set", "lo", "up")).ok();
-    Command.run(List.of("ip", "link", "set", "eth0", "up")).ok();
+    ExternalCommand.run(List.of("ip", "link", "set", "lo", "up")).assertSuccess();
+    ExternalCommand.run(List.of("ip", "link", "set", "eth0", "up")).assertSuccess();
     for (String address : addresses) {
-      Command.run(List.of("ip", "addr", "add", address + NETMASK, "dev", "eth0")).ok();
+      ExternalCommand.run(List.of("ip", "addr", "add", address + NETMASK, "dev", "eth0"))
+          .assertSuccess();
     }
   }
 
@@ -91,39 +92,41 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Returns the network namespace in which the member runs. */
-  public NetworkNamespace of(Member member) {
+  public NetworkNamespace of(DaemonMember member) {
     return namespaces.get(
         hosts().stream().map(Host::address).toList().indexOf(member.host().address()));
   }
 
   /** Sets the balancer's bridge port up or down. */
-  public void connected(NetworkNamespace balancer, boolean connected)
+  public void setLinkUp(NetworkNamespace balancer, boolean connected)
       throws IOException, InterruptedException {
     String port = "port" + (namespaces.indexOf(balancer) + 1);
     bridge.run("ip", "link", "set", port, connected ? "up" : "down");
   }
 
   /** Disconnects the member from the network by setting its bridge port down. */
-  public void isolate(Member member) throws IOException, InterruptedException {
-    connected(of(member), false);
+  public void isolate(DaemonMember member) throws IOException, InterruptedException {
+    setLinkUp(of(member), false);
   }
 
   /** Reconnects an isolated member by setting its bridge port up. */
-  public void join(Member member) throws IOException, InterruptedException {
-    connected(of(member), true);
+  public void reconnect(DaemonMember member) throws IOException, InterruptedException {
+    setLinkUp(of(member), true);
   }
 
   /** Drops all packets from the sender to the receiver. The opposite direction is unaffected. */
-  public void loseFrom(Member sender, Member receiver) throws IOException, InterruptedException {
-    lost("-A", sender, receiver);
+  public void dropPackets(DaemonMember sender, DaemonMember receiver)
+      throws IOException, InterruptedException {
+    changeDropRule("-A", sender, receiver);
   }
 
-  /** Undoes {@link #loseFrom}. */
-  public void deliverFrom(Member sender, Member receiver) throws IOException, InterruptedException {
-    lost("-D", sender, receiver);
+  /** Undoes {@link #dropPackets}. */
+  public void stopDroppingPackets(DaemonMember sender, DaemonMember receiver)
+      throws IOException, InterruptedException {
+    changeDropRule("-D", sender, receiver);
   }
 
-  private void lost(String change, Member sender, Member receiver)
+  private void changeDropRule(String change, DaemonMember sender, DaemonMember receiver)
       throws IOException, InterruptedException {
     String from = sender.host().address();
     of(receiver).run("iptables-legacy", "-w", change, "INPUT", "-s", from, "-j", "DROP");
@@ -134,7 +137,7 @@ public final class BalancerNetwork implements AutoCloseable {
    *
    * @param each the duration of each down phase and each up phase
    */
-  public void flap(Member member, int times, Duration each)
+  public void flapLink(DaemonMember member, int times, Duration each)
       throws IOException, InterruptedException {
     String port = "port" + (namespaces.indexOf(of(member)) + 1);
     String seconds = "%d.%03d".formatted(each.toSeconds(), each.toMillisPart());

@@ -28,21 +28,22 @@ public final class Browser implements AutoCloseable {
    * Environment variable with the browser's path, for hosts where {@code chromium} is not on the
    * PATH.
    */
-  private static final String SETTING = "SSYNCD_CHROMIUM";
+  private static final String BROWSER_PATH_VARIABLE = "SSYNCD_CHROMIUM";
 
   private static final Logger log = LoggerFactory.getLogger(Browser.class);
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   /**
    * Chromium expects its DevTools pipe on file descriptors 3 and 4, which Java cannot pass to a
    * child, so a shell redirects them.
    */
-  private static final String ON_PIPE = "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1";
+  private static final String PIPE_REDIRECT_SCRIPT =
+      "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1";
 
   private final Process process;
-  private final InputStream answers;
-  private final List<String> complaints = new ArrayList<>();
+  private final InputStream responses;
+  private final List<String> pageErrors = new ArrayList<>();
   private String session = "";
   private int calls;
 
@@ -52,8 +53,8 @@ public final class Browser implements AutoCloseable {
    * @param profiles the directory in which the profile is created
    */
   public Browser(Path profiles) throws IOException {
-    List<String> command = new ArrayList<>(List.of("sh", "-c", ON_PIPE, "sh"));
-    command.add(program().orElseThrow().toString());
+    List<String> command = new ArrayList<>(List.of("sh", "-c", PIPE_REDIRECT_SCRIPT, "sh"));
+    command.add(findExecutable().orElseThrow().toString());
     command.addAll(
         List.of(
             "--headless",
@@ -70,10 +71,11 @@ public final class Browser implements AutoCloseable {
       command.add("--no-sandbox"); // Chromium's sandbox does not work as root.
     }
     process = new ProcessBuilder(command).start();
-    answers = new BufferedInputStream(process.getInputStream());
-    String page = call("Target.createTarget", with("url", "about:blank")).path("targetId").asText();
+    responses = new BufferedInputStream(process.getInputStream());
+    String page =
+        call("Target.createTarget", jsonObject("url", "about:blank")).path("targetId").asText();
     session =
-        call("Target.attachToTarget", with("targetId", page).put("flatten", true))
+        call("Target.attachToTarget", jsonObject("targetId", page).put("flatten", true))
             .path("sessionId")
             .asText();
     for (String part : List.of("Page", "Runtime", "Log")) {
@@ -82,26 +84,26 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Returns whether Chromium is installed, and logs a warning if it is not. */
-  public static boolean installed() {
-    boolean there = program().isPresent();
+  public static boolean isInstalled() {
+    boolean there = findExecutable().isPresent();
     if (!there) {
       log.warn("NOT RUN: there is no chromium here (scripts/install-packages long-tests)");
     }
     return there;
   }
 
-  private static Optional<Path> program() {
-    return Optional.ofNullable(System.getenv(SETTING))
+  private static Optional<Path> findExecutable() {
+    return Optional.ofNullable(System.getenv(BROWSER_PATH_VARIABLE))
         .map(Path::of)
-        .or(() -> Command.find("chromium"));
+        .or(() -> ExternalCommand.find("chromium"));
   }
 
   /** Sets the viewport size in pixels and the preferred colour scheme. */
-  public void window(int width, int height, boolean dark) {
+  public void setViewport(int width, int height, boolean dark) {
     JsonNode unused =
         call(
             "Emulation.setDeviceMetricsOverride",
-            with("width", width)
+            jsonObject("width", width)
                 .put("height", height)
                 .put("deviceScaleFactor", 1)
                 .put("mobile", false));
@@ -116,7 +118,7 @@ public final class Browser implements AutoCloseable {
 
   /** Navigates to the page and waits until the JavaScript condition is true. */
   public void open(URI page, String condition) {
-    JsonNode unused = call("Page.navigate", with("url", page.toString()));
+    JsonNode unused = call("Page.navigate", jsonObject("url", page.toString()));
     await(condition);
   }
 
@@ -124,13 +126,13 @@ public final class Browser implements AutoCloseable {
   public void await(String condition) {
     Awaitility.await(condition)
         .pollInSameThread()
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .until(() -> evaluate(condition).asBoolean());
   }
 
   /** Evaluates a JavaScript expression on the current page and returns its value. */
   public JsonNode evaluate(String expression) {
-    return call("Runtime.evaluate", with("expression", expression).put("returnByValue", true))
+    return call("Runtime.evaluate", jsonObject("expression", expression).put("returnByValue", true))
         .path("result")
         .path("value");
   }
@@ -141,21 +143,21 @@ public final class Browser implements AutoCloseable {
    * @throws AssertionError if the browser reported a page error, such as a script failure or a
    *     content security policy violation
    */
-  public String document() {
+  public String documentHtml() {
     String document = evaluate("document.documentElement.outerHTML").asText();
-    if (!complaints.isEmpty()) {
-      throw new AssertionError("the browser complains: " + complaints);
+    if (!pageErrors.isEmpty()) {
+      throw new AssertionError("the browser complains: " + pageErrors);
     }
     return document.replaceAll("(?s)<(script|style)>.*?</\\1>", "");
   }
 
   /** Presses and releases a non-printing key, such as {@code Tab}. */
-  public void press(String key, int code) {
+  public void pressKey(String key, int code) {
     for (String what : List.of("rawKeyDown", "keyUp")) {
       JsonNode unused =
           call(
               "Input.dispatchKeyEvent",
-              with("type", what)
+              jsonObject("type", what)
                   .put("key", key)
                   .put("code", key)
                   .put("windowsVirtualKeyCode", code));
@@ -163,13 +165,13 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Saves a PNG screenshot of the entire page. */
-  public void picture(Path to) {
-    picture(to, evaluate("document.documentElement.scrollHeight").asInt());
+  public void saveScreenshot(Path to) {
+    saveScreenshot(to, evaluate("document.documentElement.scrollHeight").asInt());
   }
 
   /** Saves a PNG screenshot of the top of the page, down to the given height in pixels. */
-  public void picture(Path to, int height) {
-    ObjectNode how = with("format", "png").put("captureBeyondViewport", true);
+  public void saveScreenshot(Path to, int height) {
+    ObjectNode how = jsonObject("format", "png").put("captureBeyondViewport", true);
     how.putObject("clip")
         .put("x", 0)
         .put("y", 0)
@@ -184,7 +186,7 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  private static ObjectNode with(String name, Object value) {
+  private static ObjectNode jsonObject(String name, Object value) {
     return JSON.createObjectNode().putPOJO(name, value);
   }
 
@@ -199,10 +201,10 @@ public final class Browser implements AutoCloseable {
       process.getOutputStream().write(JSON.writeValueAsBytes(call));
       process.getOutputStream().write(0);
       process.getOutputStream().flush();
-      JsonNode answer = next();
+      JsonNode answer = readMessage();
       while (answer.path("id").asInt() != calls) {
-        note(answer);
-        answer = next();
+        recordPageError(answer);
+        answer = readMessage();
       }
       if (answer.has("error")) {
         throw new IllegalStateException(method + ": " + answer.path("error"));
@@ -213,9 +215,9 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  private JsonNode next() throws IOException {
+  private JsonNode readMessage() throws IOException {
     ByteArrayOutputStream message = new ByteArrayOutputStream();
-    for (int b = answers.read(); b != 0; b = answers.read()) {
+    for (int b = responses.read(); b != 0; b = responses.read()) {
       if (b < 0) {
         throw new IOException("the browser has ended");
       }
@@ -228,7 +230,7 @@ public final class Browser implements AutoCloseable {
    * Records script exceptions and console entries. Network errors are ignored, because an
    * unreachable daemon is not a fault of the page.
    */
-  private void note(JsonNode event) {
+  private void recordPageError(JsonNode event) {
     boolean wrong =
         switch (event.path("method").asText()) {
           case "Runtime.exceptionThrown" -> true;
@@ -237,7 +239,7 @@ public final class Browser implements AutoCloseable {
           default -> false;
         };
     if (wrong) {
-      complaints.add(event.path("params").toString());
+      pageErrors.add(event.path("params").toString());
     }
   }
 

@@ -13,11 +13,11 @@ import java.util.List;
  * A test network with one namespace for a balancer and one for its clients, joined by a veth pair.
  * Connection tracking is enabled on the balancer. Clients have the addresses 10.214.1.1 and
  * upwards. One long-running process sends for all of them, so a packet leaves within a millisecond.
- * Requires root; see {@link NetworkNamespace#allowed}.
+ * Requires root; see {@link NetworkNamespace#isPermitted}.
  */
 public final class ClientNetwork implements AutoCloseable {
   /** Maximum number of clients in the test network. */
-  public static final int MOST_CLIENTS = 250;
+  public static final int MAX_CLIENTS = 250;
 
   private static final String CLIENTS = "10.214.1.";
   private static final String SERVICES = "10.214.2.";
@@ -60,8 +60,8 @@ public final class ClientNetwork implements AutoCloseable {
       // the sending client.
       ofClients.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
-    ip(balancer, ofBalancer);
-    ip(clients, ofClients);
+    runIpBatch(balancer, ofBalancer);
+    runIpBatch(clients, ofClients);
     balancer.run("iptables-legacy", "-w", "-A", "INPUT", "-m", "conntrack", "--ctstate", "NEW");
     Process sender =
         new ProcessBuilder(
@@ -78,7 +78,7 @@ public final class ClientNetwork implements AutoCloseable {
     return new ClientNetwork(balancer, clients, sender);
   }
 
-  private static void ip(NetworkNamespace where, List<String> commands)
+  private static void runIpBatch(NetworkNamespace where, List<String> commands)
       throws IOException, InterruptedException {
     Path batch = Files.createTempFile("ssyncd-ip", ".batch");
     try {
@@ -95,12 +95,12 @@ public final class ClientNetwork implements AutoCloseable {
   }
 
   /** Returns the IP address of a client. Numbering starts at 1. */
-  public static String client(int number) {
+  public static String clientAddress(int number) {
     return CLIENTS + number;
   }
 
   /** Sends a UDP packet from the given client to the balancer's discard port. */
-  public void packet(int number) {
+  public void sendPacket(int number) {
     try {
       sender
           .getOutputStream()
@@ -116,7 +116,7 @@ public final class ClientNetwork implements AutoCloseable {
    *
    * @param directory the directory in which the script is created
    */
-  public Path conntrack(Path directory) throws IOException {
+  public Path writeConntrackWrapper(Path directory) throws IOException {
     Path script = directory.resolve("conntrack-of-" + balancer.name());
     Files.writeString(
         script, "#!/bin/sh\nexec ip netns exec " + balancer.name() + " conntrack \"$@\"\n");

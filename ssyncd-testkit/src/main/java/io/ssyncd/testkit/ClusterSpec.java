@@ -62,7 +62,7 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec knows(String member, String... members) {
+  public ClusterSpec configuredMembersOf(String member, String... members) {
     known.put(member, List.of(members));
     return this;
   }
@@ -70,7 +70,7 @@ public final class ClusterSpec {
   /**
    * Sets the members' hosts, in the order of the member names. The default is loopback addresses.
    */
-  public ClusterSpec on(List<Host> places) {
+  public ClusterSpec onHosts(List<Host> places) {
     hosts = List.copyOf(places);
     return this;
   }
@@ -96,8 +96,8 @@ public final class ClusterSpec {
   }
 
   /** Enables replication of xt_recent tables, polled every 50 ms. */
-  public ClusterSpec recent() {
-    return line("recent.enabled = true").line("recent.interval = 50 ms");
+  public ClusterSpec enableRecent() {
+    return addConfigLine("recent.enabled = true").addConfigLine("recent.interval = 50 ms");
   }
 
   /** Uses the production default election timeout of 500 ms. */
@@ -119,8 +119,8 @@ public final class ClusterSpec {
   }
 
   /**
-   * Gives each member a wall clock that {@link Cluster#clockJumps} can shift. Check {@link
-   * Cluster#noMovableClocks} first.
+   * Gives each member a wall clock that {@link DaemonCluster#shiftClock} can shift. Check {@link
+   * DaemonCluster#movableClocksUnavailableReason} first.
    */
   public ClusterSpec movableClocks() {
     movableClocks = true;
@@ -137,21 +137,22 @@ public final class ClusterSpec {
    * Disables standby sync, so that records are written to a member's Pound and kernel only when it
    * is promoted.
    */
-  public ClusterSpec writtenOnPromotion() {
-    return line("http.materialise = on-promotion").line("recent.materialise = on-promotion");
+  public ClusterSpec disableStandbySync() {
+    return addConfigLine("http.materialise = on-promotion")
+        .addConfigLine("recent.materialise = on-promotion");
   }
 
   /**
    * Appends a setting, such as {@code http.delete-hold = 1 s}, to every member's configuration
    * file.
    */
-  public ClusterSpec line(String line) {
+  public ClusterSpec addConfigLine(String line) {
     lines.add("ssyncd." + line);
     return this;
   }
 
   /** Appends a setting to one member's configuration file. */
-  public ClusterSpec lineOf(String member, String line) {
+  public ClusterSpec addMemberConfigLine(String member, String line) {
     linesOf.computeIfAbsent(member, unused -> new ArrayList<>()).add("ssyncd." + line);
     return this;
   }
@@ -163,13 +164,13 @@ public final class ClusterSpec {
   }
 
   /** Sets an environment variable for one member's daemon. */
-  public ClusterSpec environmentOf(String member, String name, String value) {
+  public ClusterSpec memberEnvironment(String member, String name, String value) {
     environmentOf.computeIfAbsent(member, unused -> new HashMap<>()).put(name, value);
     return this;
   }
 
   /** Writes the configuration files and returns the cluster without starting any process. */
-  public Cluster build() {
-    return Cluster.of(this);
+  public DaemonCluster build() {
+    return DaemonCluster.of(this);
   }
 }

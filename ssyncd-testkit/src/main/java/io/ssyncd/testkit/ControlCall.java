@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ControlCall {
   /** Response timeout. It is longer than the daemon's own timeout for cluster operations. */
-  public static final Duration PATIENCE = Duration.ofSeconds(30);
+  public static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private static final int CHUNK_BYTES = 64 * 1024;
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -52,10 +52,10 @@ public final class ControlCall {
    * Sends a request and returns the response.
    *
    * @throws IOException if the connection fails or the response is incomplete after {@link
-   *     #PATIENCE}
+   *     #TIMEOUT}
    */
-  public static Reply ask(Path socket, ObjectNode request) throws IOException {
-    return ask(socket, request, PATIENCE);
+  public static Reply send(Path socket, ObjectNode request) throws IOException {
+    return send(socket, request, TIMEOUT);
   }
 
   /**
@@ -63,8 +63,8 @@ public final class ControlCall {
    *
    * @throws IOException if the connection fails or the response is not complete in time
    */
-  public static Reply ask(Path socket, ObjectNode request, Duration patience) throws IOException {
-    return parse(raw(socket, (request + "\n").getBytes(StandardCharsets.UTF_8), patience));
+  public static Reply send(Path socket, ObjectNode request, Duration timeout) throws IOException {
+    return parse(sendRaw(socket, (request + "\n").getBytes(StandardCharsets.UTF_8), timeout));
   }
 
   /**
@@ -72,8 +72,8 @@ public final class ControlCall {
    *
    * @throws IOException if the connection fails or is not closed in time
    */
-  public static byte[] raw(Path socket, byte[] request, Duration patience) throws IOException {
-    long deadline = System.nanoTime() + patience.toNanos();
+  public static byte[] sendRaw(Path socket, byte[] request, Duration timeout) throws IOException {
+    long deadline = System.nanoTime() + timeout.toNanos();
     try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         Selector selector = Selector.open()) {
       channel.connect(UnixDomainSocketAddress.of(socket));
@@ -89,7 +89,7 @@ public final class ControlCall {
                 : SelectionKey.OP_READ);
         long left = (deadline - System.nanoTime()) / 1_000_000;
         if (left <= 0) {
-          throw new IOException(socket + ": no whole answer within " + patience);
+          throw new IOException(socket + ": no whole answer within " + timeout);
         }
         selector.select(left);
         selector.selectedKeys().clear();
@@ -109,7 +109,8 @@ public final class ControlCall {
    * entire request.
    */
   private static int exchange(
-      SocketChannel channel, ByteBuffer out, ByteBuffer in, boolean answered) throws IOException {
+      SocketChannel channel, ByteBuffer out, ByteBuffer in, boolean responseStarted)
+      throws IOException {
     try {
       int read = channel.read(in);
       if (read == 0 && out.hasRemaining()) {
@@ -117,7 +118,7 @@ public final class ControlCall {
       }
       return read;
     } catch (SocketException hungUp) {
-      if (answered) {
+      if (responseStarted) {
         return -1;
       }
       throw hungUp;

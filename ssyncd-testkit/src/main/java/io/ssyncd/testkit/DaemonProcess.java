@@ -20,7 +20,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class DaemonProcess implements AutoCloseable {
   /** How long to wait for the daemon to exit. */
-  public static final Duration PATIENCE = Duration.ofSeconds(30);
+  public static final Duration EXIT_TIMEOUT = Duration.ofSeconds(30);
 
   private final Process process;
   private final Path log;
@@ -36,24 +36,24 @@ public final class DaemonProcess implements AutoCloseable {
   /**
    * Starts a daemon without waiting for it to become ready.
    *
-   * @param before a command prefix, such as {@code ip netns exec NAME}
+   * @param commandPrefix a command prefix, such as {@code ip netns exec NAME}
    * @param config the configuration file
    * @param environment variables added to this process's environment
    * @param log the file to which the output is appended
    */
   public static DaemonProcess start(
-      List<String> before, Path config, Map<String, String> environment, Path log) {
-    return start(Distribution.built(), before, config, environment, log);
+      List<String> commandPrefix, Path config, Map<String, String> environment, Path log) {
+    return start(Distribution.currentBuild(), commandPrefix, config, environment, log);
   }
 
   /** Starts a daemon from the given distribution, such as an older release. */
   public static DaemonProcess start(
       Distribution from,
-      List<String> before,
+      List<String> commandPrefix,
       Path config,
       Map<String, String> environment,
       Path log) {
-    List<String> command = new ArrayList<>(before);
+    List<String> command = new ArrayList<>(commandPrefix);
     command.add(from.ssyncd().toString());
     command.add("--config");
     command.add(config.toString());
@@ -74,7 +74,7 @@ public final class DaemonProcess implements AutoCloseable {
     return process.pid();
   }
 
-  public boolean alive() {
+  public boolean isAlive() {
     return process.isAlive();
   }
 
@@ -107,8 +107,8 @@ public final class DaemonProcess implements AutoCloseable {
    */
   public int awaitExit() {
     try {
-      if (!process.waitFor(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw new AssertionError("pid " + pid() + " did not end within " + PATIENCE + tail(60));
+      if (!process.waitFor(EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+        throw new AssertionError("pid " + pid() + " did not end within " + EXIT_TIMEOUT + tail(60));
       }
       return process.exitValue();
     } catch (InterruptedException e) {
@@ -119,15 +119,15 @@ public final class DaemonProcess implements AutoCloseable {
 
   /** Returns the current resident memory (VmRSS), in kB. */
   public long residentKb() {
-    return statusKb("VmRSS:");
+    return readProcStatusKb("VmRSS:");
   }
 
   /** Returns the peak resident memory (VmHWM), in kB. */
   public long peakResidentKb() {
-    return statusKb("VmHWM:");
+    return readProcStatusKb("VmHWM:");
   }
 
-  private long statusKb(String field) {
+  private long readProcStatusKb(String field) {
     try {
       for (String line : Files.readAllLines(Path.of("/proc/" + pid() + "/status"))) {
         if (line.startsWith(field)) {
@@ -169,13 +169,13 @@ public final class DaemonProcess implements AutoCloseable {
   }
 
   private void signal(String name) {
-    Command.run(List.of("kill", "-" + name, Long.toString(pid()))).ok();
+    ExternalCommand.run(List.of("kill", "-" + name, Long.toString(pid()))).assertSuccess();
   }
 
   /** Kills the daemon if it is still running. */
   @Override
   public void close() {
-    if (alive()) {
+    if (isAlive()) {
       kill();
     }
     try {

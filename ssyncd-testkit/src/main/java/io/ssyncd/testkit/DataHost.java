@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * A simulated host with an empty file system that supports snapshots: btrfs on a loop device, or
  * the pool {@value #POOL} in a private zfs-fuse. A shell process holds the mount namespace and
  * cleans up when its standard input closes, even if this JVM is killed. Requires root; see {@link
- * #missing}.
+ * #unavailableReason}.
  */
 public final class DataHost implements AutoCloseable {
   /** Name of the ZFS pool on every simulated host. */
@@ -78,15 +78,16 @@ public final class DataHost implements AutoCloseable {
   }
 
   /** Returns why this machine cannot run the btrfs and ZFS tests, or empty if it can. */
-  public static Optional<String> missing() {
-    if (!NetworkNamespace.allowed()) {
+  public static Optional<String> unavailableReason() {
+    if (!NetworkNamespace.isPermitted()) {
       return Optional.of("mounting needs root");
     }
     if (Files.exists(Path.of("/dev/zfs"))) {
       return Optional.of("this machine has a ZFS of its own, which tests leave alone");
     }
     return Stream.concat(
-            Stream.of("mkfs.btrfs", "zfs-fuse").filter(each -> Command.find(each).isEmpty()),
+            Stream.of("mkfs.btrfs", "zfs-fuse")
+                .filter(each -> ExternalCommand.find(each).isEmpty()),
             Stream.of("/dev/loop-control", "/dev/fuse")
                 .filter(each -> !Files.exists(Path.of(each))))
         .findFirst()
@@ -120,15 +121,16 @@ public final class DataHost implements AutoCloseable {
 
   /** Makes the btrfs file system read-only and copies its disk to a sparse file. */
   public void saveBtrfsImage(Path image) {
-    run("btrfs", "filesystem", "sync", mount.toString()).ok();
+    run("btrfs", "filesystem", "sync", mount.toString()).assertSuccess();
     // Trimming zeroes the freed blocks, so that the image compresses well.
-    run("fstrim", mount.toString()).ok();
-    run("mount", "-o", "remount,ro", mount.toString()).ok();
+    run("fstrim", mount.toString()).assertSuccess();
+    run("mount", "-o", "remount,ro", mount.toString()).assertSuccess();
     copySparse(mount.resolveSibling("disk"), image);
   }
 
   private static void copySparse(Path from, Path to) {
-    Command.run(List.of("cp", "--sparse=always", from.toString(), to.toString())).ok();
+    ExternalCommand.run(List.of("cp", "--sparse=always", from.toString(), to.toString()))
+        .assertSuccess();
   }
 
   /**
@@ -168,25 +170,26 @@ public final class DataHost implements AutoCloseable {
    * Returns the prefix that runs a command in this host's mount namespace, with {@code zfs} and
    * {@code btrfs} on the PATH.
    */
-  public List<String> before() {
+  public List<String> commandPrefix() {
     return List.of("nsenter", "-t", Long.toString(holder.pid()), "-m", "--", "env", "PATH=" + PATH);
   }
 
   /** Returns the file system's mount point inside the host's mount namespace. */
-  public Path mount() {
+  public Path mountPoint() {
     return mount;
   }
 
   /**
    * Converts an absolute path in the host's mount namespace to a path that this process can open.
    */
-  public Path seen(Path inside) {
+  public Path pathFromOutside(Path inside) {
     return Path.of("/proc/" + holder.pid() + "/root", inside.toString());
   }
 
   /** Runs a program in the host's mount namespace. */
-  public Command.Result run(String... command) {
-    return Command.run(Stream.concat(before().stream(), Stream.of(command)).toList());
+  public ExternalCommand.Result run(String... command) {
+    return ExternalCommand.run(
+        Stream.concat(commandPrefix().stream(), Stream.of(command)).toList());
   }
 
   /**
@@ -200,6 +203,6 @@ public final class DataHost implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    holder.onExit().orTimeout(Command.LIMIT.toSeconds(), TimeUnit.SECONDS).join();
+    holder.onExit().orTimeout(ExternalCommand.DEFAULT_TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
   }
 }

@@ -13,7 +13,7 @@ public record Distribution(Path home) {
   public static final String PROPERTY = "ssyncd.distribution";
 
   /** Returns the distribution that the current build produced. */
-  public static Distribution built() {
+  public static Distribution currentBuild() {
     String home = System.getProperty(PROPERTY);
     if (home == null) {
       throw new IllegalStateException(

@@ -3,7 +3,7 @@ package io.ssyncd.testkit;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Farm.Backend;
 import io.ssyncd.pound.standin.Farm.Service;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -32,12 +32,12 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
     ALL;
 
     /** Returns whether the leader's Pound is restarted. */
-    public boolean leader() {
+    public boolean includesLeader() {
       return this == LEADER || this == ALL;
     }
 
     /** Returns whether the standbys' Pounds are restarted. */
-    public boolean standbys() {
+    public boolean includesStandbys() {
       return this == STANDBYS || this == ALL;
     }
   }
@@ -52,10 +52,10 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
    * First host number for the backends of a global service. Pound reports their sessions as backend
    * 0 of the first service, so only a different address distinguishes them.
    */
-  private static final int OTHER_HOST = 21;
+  private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 
-  private static final int OF_ANOTHER_SERVICE = 60;
-  private static final int OF_A_GLOBAL_SERVICE = 70;
+  private static final int ADDED_SERVICE_PORT_OFFSET = 60;
+  private static final int GLOBAL_SERVICE_PORT_OFFSET = 70;
 
   /**
    * Returns all test cases. Each farm has one listener, with a service for each session type under
@@ -76,12 +76,12 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
    * @param path the service's URL path
    * @param backend the backend's {@linkplain #name address and port}
    */
-  public boolean keeps(String path, String backend) {
+  public boolean keepsBackend(String path, String backend) {
     return after.listeners().stream()
         .flatMap(listener -> listener.services().stream())
         .filter(now -> now.path().equals(path))
         .flatMap(now -> now.backends().stream())
-        .anyMatch(now -> name(now).equals(backend));
+        .anyMatch(now -> backendName(now).equals(backend));
   }
 
   /** Returns the backends of all of the farm's services, including global services. */
@@ -97,7 +97,7 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
    * Returns a backend's {@code address:port}, which its test server also sends as the response
    * body.
    */
-  public static String name(Backend backend) {
+  public static String backendName(Backend backend) {
     return backend.content() + ":" + backend.port();
   }
 
@@ -114,18 +114,36 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
       List<Service> services = services(1);
       add("nothing-changed", services, all -> all, Restarted.UNTOUCHED);
       add("touched", services, all -> all, Restarted.NOBODY);
-      add("changed-not-restarted", services, this::withServiceFirst, Restarted.NOBODY);
-      add("service-first", services, this::withServiceFirst, Restarted.STANDBYS);
+      add("changed-not-restarted", services, this::prependService, Restarted.NOBODY);
+      add("service-first", services, this::prependService, Restarted.STANDBYS);
       add("services-swapped", services, Cases::reversed, Restarted.STANDBYS);
-      add("unnamed-swapped", unnamed(services), Cases::reversed, Restarted.STANDBYS);
-      add("backend-first", services, all -> each(all, this::withBackendFirst), Restarted.STANDBYS);
-      add("backend-out", services, all -> each(all, Cases::withoutFirst), Restarted.STANDBYS);
-      add("shared-address", services(0), all -> each(all, Cases::reversed), Restarted.STANDBYS);
-      add("leader-restarted", services, this::withBothFirst, Restarted.LEADER);
-      add("all-restarted", services, this::withBothFirst, Restarted.ALL);
+      add("unnamed-swapped", withoutNames(services), Cases::reversed, Restarted.STANDBYS);
+      add(
+          "backend-first",
+          services,
+          all -> mapBackends(all, this::prependBackend),
+          Restarted.STANDBYS);
+      add(
+          "backend-out",
+          services,
+          all -> mapBackends(all, Cases::withoutFirst),
+          Restarted.STANDBYS);
+      add(
+          "shared-address",
+          services(0),
+          all -> mapBackends(all, Cases::reversed),
+          Restarted.STANDBYS);
+      add("leader-restarted", services, this::prependServiceAndBackend, Restarted.LEADER);
+      add("all-restarted", services, this::prependServiceAndBackend, Restarted.ALL);
       List<Service> global =
-          List.of(service("everything", SessionType.COOKIE, OF_A_GLOBAL_SERVICE, OTHER_HOST, 1));
-      add("global-service", services, global, this::withServiceFirst, Restarted.STANDBYS);
+          List.of(
+              service(
+                  "everything",
+                  SimulatorSessionType.COOKIE,
+                  GLOBAL_SERVICE_PORT_OFFSET,
+                  GLOBAL_SERVICE_FIRST_HOST,
+                  1));
+      add("global-service", services, global, this::prependService, Restarted.STANDBYS);
     }
 
     private void add(
@@ -158,25 +176,26 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
     /**
      * Returns one service for each session type under test.
      *
-     * @param apart 1 gives each backend its own address; 0 makes backends differ only by port
+     * @param addressStep 1 gives each backend its own address; 0 makes backends differ only by port
      */
-    private List<Service> services(int apart) {
+    private List<Service> services(int addressStep) {
       return List.of(
-          service("cookie", SessionType.COOKIE, 0, apart),
-          service("url", SessionType.URL, 10, apart),
-          service("address", SessionType.IP, 20, apart),
-          service("header", SessionType.HEADER, 30, apart),
-          service("basic", SessionType.BASIC, 40, apart));
+          service("cookie", SimulatorSessionType.COOKIE, 0, addressStep),
+          service("url", SimulatorSessionType.URL, 10, addressStep),
+          service("address", SimulatorSessionType.IP, 20, addressStep),
+          service("header", SimulatorSessionType.HEADER, 30, addressStep),
+          service("basic", SimulatorSessionType.BASIC, 40, addressStep));
     }
 
-    private Service service(String name, SessionType type, int ports, int apart) {
-      return service(name, type, ports, FIRST_BACKEND_HOST, apart);
+    private Service service(String name, SimulatorSessionType type, int ports, int addressStep) {
+      return service(name, type, ports, FIRST_BACKEND_HOST, addressStep);
     }
 
-    private Service service(String name, SessionType type, int ports, int host, int apart) {
+    private Service service(
+        String name, SimulatorSessionType type, int ports, int host, int addressStep) {
       List<Backend> backends = new ArrayList<>();
       for (int b = 0; b < BACKENDS; b++) {
-        backends.add(backend(host + b * apart, ports + b));
+        backends.add(backend(host + b * addressStep, ports + b));
       }
       String id = type.needsId() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");
@@ -186,17 +205,17 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
       return Backend.of(network + host, FIRST_BACKEND_PORT + port);
     }
 
-    private List<Service> withServiceFirst(List<Service> services) {
+    private List<Service> prependService(List<Service> services) {
       List<Service> more = new ArrayList<>(services);
-      more.add(0, service("api", SessionType.HEADER, OF_ANOTHER_SERVICE, 1));
+      more.add(0, service("api", SimulatorSessionType.HEADER, ADDED_SERVICE_PORT_OFFSET, 1));
       return more;
     }
 
-    private List<Service> withBothFirst(List<Service> services) {
-      return withServiceFirst(each(services, this::withBackendFirst));
+    private List<Service> prependServiceAndBackend(List<Service> services) {
+      return prependService(mapBackends(services, this::prependBackend));
     }
 
-    private List<Backend> withBackendFirst(List<Backend> backends) {
+    private List<Backend> prependBackend(List<Backend> backends) {
       List<Backend> more = new ArrayList<>(backends);
       int port = backends.get(0).port() - FIRST_BACKEND_PORT + BACKENDS;
       more.add(0, backend(FIRST_BACKEND_HOST + BACKENDS, port));
@@ -213,15 +232,18 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
       return all;
     }
 
-    private static List<Service> each(List<Service> all, UnaryOperator<List<Backend>> change) {
-      return all.stream().map(one -> with(one, one.name(), change.apply(one.backends()))).toList();
+    private static List<Service> mapBackends(
+        List<Service> all, UnaryOperator<List<Backend>> change) {
+      return all.stream()
+          .map(one -> copyService(one, one.name(), change.apply(one.backends())))
+          .toList();
     }
 
-    private static List<Service> unnamed(List<Service> all) {
-      return all.stream().map(one -> with(one, "", one.backends())).toList();
+    private static List<Service> withoutNames(List<Service> all) {
+      return all.stream().map(one -> copyService(one, "", one.backends())).toList();
     }
 
-    private static Service with(Service one, String name, List<Backend> backends) {
+    private static Service copyService(Service one, String name, List<Backend> backends) {
       return new Service(
           name, one.type(), one.id(), one.ttlSeconds(), backends, one.emergency(), one.path());
     }

@@ -12,16 +12,17 @@ import java.util.concurrent.ThreadLocalRandom;
  * The host on which a member of a test cluster runs.
  *
  * @param address the IP address on which the member listens for Raft traffic
- * @param before the prefix that runs a command on this host, such as {@code ip netns exec NAME}
+ * @param commandPrefix the prefix that runs a command on this host, such as {@code ip netns exec
+ *     NAME}
  */
-public record Host(String address, List<String> before) {
+public record Host(String address, List<String> commandPrefix) {
   /** The Raft port. All members can use the same port because their addresses differ. */
   public static final int PORT = 7777;
 
   private static final int TRIES = 100;
 
   public Host {
-    before = List.copyOf(before);
+    commandPrefix = List.copyOf(commandPrefix);
   }
 
   /**
@@ -56,7 +57,7 @@ public record Host(String address, List<String> before) {
 
   /** Returns the command line that runs the given command on this host. */
   public List<String> command(String... words) {
-    List<String> command = new ArrayList<>(before);
+    List<String> command = new ArrayList<>(commandPrefix);
     command.addAll(List.of(words));
     return command;
   }

@@ -17,7 +17,7 @@ public final class KeepalivedExample {
   public static final String VIP = BalancerNetwork.PREFIX + "100";
 
   /** The VRRP priority in the unmodified example file. */
-  public static final int HIGHEST = 103;
+  public static final int EXAMPLE_PRIORITY = 103;
 
   /**
    * Whether keepalived may use real-time scheduling. Without {@code CAP_SYS_RESOURCE}, a reload
@@ -52,12 +52,13 @@ public final class KeepalivedExample {
    * Configures the daemons to monitor the VIP and read keepalived's notify FIFO. Set the member
    * names first.
    */
-  public static void watchedBy(ClusterSpec spec) throws IOException {
-    spec.line("promotion.vip = [\"" + VIP + "\"]");
+  public static void configureVipTracking(ClusterSpec spec) throws IOException {
+    spec.addConfigLine("promotion.vip = [\"" + VIP + "\"]");
     for (String name : spec.names) {
       Path directory = spec.directory.resolve(name);
-      spec.lineOf(name, "promotion.notify-fifo = \"" + fifo(directory) + "\"");
-      spec.environmentOf(name, "JAVA_HOME", javaOfItsOwn(Path.of(directory + "-java")).toString());
+      spec.addMemberConfigLine(name, "promotion.notify-fifo = \"" + fifo(directory) + "\"");
+      spec.memberEnvironment(
+          name, "JAVA_HOME", createJavaHomeLink(Path.of(directory + "-java")).toString());
     }
   }
 
@@ -65,7 +66,7 @@ public final class KeepalivedExample {
    * Creates a symlink to the Java home. All daemons on one machine have the same process name, so
    * keepalived must distinguish them by executable path.
    */
-  private static Path javaOfItsOwn(Path link) throws IOException {
+  private static Path createJavaHomeLink(Path link) throws IOException {
     return Files.createSymbolicLink(link, Path.of(System.getProperty("java.home")));
   }
 
@@ -73,14 +74,14 @@ public final class KeepalivedExample {
    * Returns a member-specific Java executable for the Pound simulator, so that keepalived can track
    * that process.
    */
-  public static Path programOfPound(Member member) throws IOException {
-    return javaOfItsOwn(Path.of(member.directory() + "-pound")).resolve("bin/java");
+  public static Path createPoundExecutableLink(DaemonMember member) throws IOException {
+    return createJavaHomeLink(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
   /**
    * Returns the FIFO through which keepalived reports VRRP state changes to the member's daemon.
    */
-  public static Path fifo(Member member) {
+  public static Path fifo(DaemonMember member) {
     return fifo(member.directory());
   }
 
@@ -89,22 +90,26 @@ public final class KeepalivedExample {
   }
 
   /** Returns the text of the member's keepalived.conf, with the given VRRP priority. */
-  public String of(Member member, int priority) {
+  public String configFor(DaemonMember member, int priority) {
     Path directory = member.directory();
-    String text = replaced(example, "router_id lb1", "router_id " + member.name());
-    text = replaced(text, " priority " + HIGHEST + "\n", " priority " + priority + "\n");
-    text = replaced(text, " 10.0.0.100/24\n", " " + VIP + "/24\n");
+    String text = replaceRequired(example, "router_id lb1", "router_id " + member.name());
     text =
-        replaced(
+        replaceRequired(
+            text, " priority " + EXAMPLE_PRIORITY + "\n", " priority " + priority + "\n");
+    text = replaceRequired(text, " 10.0.0.100/24\n", " " + VIP + "/24\n");
+    text =
+        replaceRequired(
             text,
             "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
             "vrrp_notify_fifo " + fifo(directory));
-    text = replaced(text, " process ssyncd\n", process(directory + "-java"));
+    text = replaceRequired(text, " process ssyncd\n", trackProcessLines(directory + "-java"));
     if (text.contains(" process pound\n")) {
-      text = replaced(text, " process pound\n", process(directory + "-pound"));
+      text = replaceRequired(text, " process pound\n", trackProcessLines(directory + "-pound"));
     }
     if (text.contains("track_file {")) {
-      text = replaced(text, "file \"/run/ssyncd/ready\"", "file \"" + member.trackFile() + "\"");
+      text =
+          replaceRequired(
+              text, "file \"/run/ssyncd/ready\"", "file \"" + member.trackFile() + "\"");
     }
     return withHeartbeatCheck(
         text.replace("/run/ssyncd/ready.alive", member.trackFile() + ".alive")
@@ -114,8 +119,10 @@ public final class KeepalivedExample {
 
   /** Applies the two changes that the example's comments prescribe for {@code gate = priority}. */
   public static String forPriorityGate(String example) {
-    return replaced(
-        replaced(example, " init_file -254\n", " init_file 0\n"), " weight 0\n", " weight -150\n");
+    return replaceRequired(
+        replaceRequired(example, " init_file -254\n", " init_file 0\n"),
+        " weight 0\n",
+        " weight -150\n");
   }
 
   /**
@@ -127,7 +134,7 @@ public final class KeepalivedExample {
     if (!example.contains(installed)) {
       return example;
     }
-    Path shipped = Distribution.built().home().resolve("deploy/keepalived/ssyncd-alive");
+    Path shipped = Distribution.currentBuild().home().resolve("deploy/keepalived/ssyncd-alive");
     Path copy = directory.toAbsolutePath().resolve("ssyncd-alive");
     try {
       if (!Files.exists(copy)) {
@@ -141,11 +148,11 @@ public final class KeepalivedExample {
     return example.replace(installed, "script \"" + copy + " ");
   }
 
-  private static String process(String java) {
+  private static String trackProcessLines(String java) {
     return " process \"" + java + "/bin/java\"\n    full_command\n";
   }
 
-  private static String replaced(String text, String before, String after) {
+  private static String replaceRequired(String text, String before, String after) {
     if (!text.contains(before)) {
       throw new IllegalStateException("the example does not say " + before.strip());
     }

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * this process's namespace, because its process tracking works only there. Not thread-safe.
  */
 public final class KeepalivedProcess implements AutoCloseable {
-  private static final int END_SECONDS = 20;
+  private static final int EXIT_TIMEOUT_SECONDS = 20;
   private static final String PID = "keepalived.pid";
   private static final String VRRP_PID = "vrrp.pid";
   private static final Logger log = LoggerFactory.getLogger(KeepalivedProcess.class);
@@ -36,13 +36,13 @@ public final class KeepalivedProcess implements AutoCloseable {
     this.directory = directory;
   }
 
-  private static Optional<Path> program() {
-    return Command.find("keepalived");
+  private static Optional<Path> findExecutable() {
+    return ExternalCommand.find("keepalived");
   }
 
   /** Returns whether keepalived is installed, and logs a warning if it is not. */
-  public static boolean installed() {
-    boolean there = program().isPresent();
+  public static boolean isInstalled() {
+    boolean there = findExecutable().isPresent();
     if (!there) {
       log.warn("NOT RUN: there is no keepalived here (scripts/install-packages tests)");
     }
@@ -54,11 +54,11 @@ public final class KeepalivedProcess implements AutoCloseable {
    *
    * @throws IOException if keepalived finds an error, such as an unknown keyword
    */
-  public static void check(NetworkNamespace namespace, Path file)
+  public static void validateConfig(NetworkNamespace namespace, Path file)
       throws IOException, InterruptedException {
     String unused =
         namespace.run(
-            program().orElseThrow().toString(),
+            findExecutable().orElseThrow().toString(),
             "--config-test",
             "--log-console",
             "--use-file=" + file.toAbsolutePath());
@@ -83,7 +83,7 @@ public final class KeepalivedProcess implements AutoCloseable {
     }
     List<String> command =
         List.of(
-            program().orElseThrow().toString(),
+            findExecutable().orElseThrow().toString(),
             "--dont-fork",
             "--log-console",
             "--log-detail",
@@ -99,7 +99,7 @@ public final class KeepalivedProcess implements AutoCloseable {
       process =
           new ProcessBuilder(command)
               .redirectErrorStream(true)
-              .redirectOutput(ProcessBuilder.Redirect.appendTo(output().toFile()))
+              .redirectOutput(ProcessBuilder.Redirect.appendTo(logFile().toFile()))
               .start();
       process.getOutputStream().close();
       return this;
@@ -110,12 +110,13 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   /** Makes keepalived reload its configuration (SIGHUP). */
   public void reload() {
-    Command.run(List.of("kill", "-HUP", Long.toString(running().pid()))).ok();
+    ExternalCommand.run(List.of("kill", "-HUP", Long.toString(requireStartedProcess().pid())))
+        .assertSuccess();
   }
 
   /** Returns the pids of keepalived and its VRRP child, excluding short-lived check scripts. */
   public List<Long> pids() {
-    ProcessHandle parent = running().toHandle();
+    ProcessHandle parent = requireStartedProcess().toHandle();
     return Stream.concat(Stream.of(parent), parent.children())
         .filter(each -> each.info().command().equals(parent.info().command()))
         .map(ProcessHandle::pid)
@@ -126,25 +127,25 @@ public final class KeepalivedProcess implements AutoCloseable {
    * Sends SIGKILL to keepalived and its children, and waits for it to exit. The VIP stays assigned.
    */
   public void kill() {
-    Process parent = running();
+    Process parent = requireStartedProcess();
     // Kill the parent first, because it would otherwise restart the child.
     List<ProcessHandle> children = parent.descendants().toList();
     parent.destroyForcibly();
     children.forEach(ProcessHandle::destroyForcibly);
-    awaitEnd(parent);
+    awaitExit(parent);
   }
 
   /** Stops keepalived with SIGTERM, which makes it release the VIP. */
   public void stop() {
-    Process parent = running();
+    Process parent = requireStartedProcess();
     parent.destroy();
-    awaitEnd(parent);
+    awaitExit(parent);
   }
 
   /** Returns keepalived's log output across all restarts. */
-  public String said() {
+  public String readLog() {
     try {
-      return Files.exists(output()) ? Files.readString(output()) : "";
+      return Files.exists(logFile()) ? Files.readString(logFile()) : "";
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -161,22 +162,22 @@ public final class KeepalivedProcess implements AutoCloseable {
     return directory.resolve("keepalived.conf");
   }
 
-  private Path output() {
+  private Path logFile() {
     return directory.resolve("keepalived.log");
   }
 
-  private Process running() {
+  private Process requireStartedProcess() {
     if (process == null) {
       throw new IllegalStateException("keepalived was never started in " + namespace.name());
     }
     return process;
   }
 
-  private void awaitEnd(Process which) {
+  private void awaitExit(Process which) {
     try {
-      if (!which.waitFor(END_SECONDS, TimeUnit.SECONDS)) {
+      if (!which.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         which.destroyForcibly();
-        throw new AssertionError("keepalived did not end: " + said());
+        throw new AssertionError("keepalived did not end: " + readLog());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -13,7 +13,7 @@ import java.util.TreeMap;
 /**
  * A test network around layer 4 balancers that forward packets with kernel rules. It provides a
  * client namespace, a namespace with two backends, and a movable VIP. The addresses match
- * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#allowed}. Not
+ * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#isPermitted}. Not
  * thread-safe.
  */
 public final class L4Farm implements AutoCloseable {
@@ -26,15 +26,15 @@ public final class L4Farm implements AutoCloseable {
 
   private final List<NetworkNamespace> namespaces = new ArrayList<>();
   private final List<Process> processes = new ArrayList<>();
-  private final NetworkNamespace wires;
+  private final NetworkNamespace bridges;
   private final NetworkNamespace clients;
 
   private L4Farm() throws IOException, InterruptedException {
-    wires = host();
-    clients = host();
+    bridges = createNamespace();
+    clients = createNamespace();
   }
 
-  private NetworkNamespace host() throws IOException, InterruptedException {
+  private NetworkNamespace createNamespace() throws IOException, InterruptedException {
     NetworkNamespace made = NetworkNamespace.create();
     namespaces.add(made);
     return made;
@@ -44,7 +44,7 @@ public final class L4Farm implements AutoCloseable {
    * Creates the clients and backends and connects them to the balancers. No balancer has the VIP
    * yet.
    */
-  public static L4Farm around(List<NetworkNamespace> balancers)
+  public static L4Farm create(List<NetworkNamespace> balancers)
       throws IOException, InterruptedException {
     L4Farm farm = new L4Farm();
     try {
@@ -58,25 +58,25 @@ public final class L4Farm implements AutoCloseable {
 
   private void build(List<NetworkNamespace> balancers) throws IOException, InterruptedException {
     for (String bridge : List.of("front", "back")) {
-      wires.run("ip", "link", "add", bridge, "type", "bridge");
-      wires.run("ip", "link", "set", bridge, "up");
+      bridges.run("ip", "link", "add", bridge, "type", "bridge");
+      bridges.run("ip", "link", "set", bridge, "up");
     }
-    wire(clients, "front", "10.0.0.200/24", "2001:db8::200/64");
+    connectToBridge(clients, "front", "10.0.0.200/24", "2001:db8::200/64");
     for (String network : List.of(CLIENTS4, CLIENTS6)) {
       clients.run("ip", "route", "add", "local", network, "dev", "lo");
     }
     // A local route lets sockets bind to IPv4 addresses, but IPv6 also needs this sysctl.
     clients.run("sysctl", "-qw", "net.ipv6.ip_nonlocal_bind=1");
-    NetworkNamespace backends = host();
-    wire(backends, "back", "10.1.0.11/24", "2001:db8:1::11/64");
+    NetworkNamespace backends = createNamespace();
+    connectToBridge(backends, "back", "10.1.0.11/24", "2001:db8:1::11/64");
     for (String second : List.of("10.1.0.12/24", "2001:db8:1::12/64")) {
-      address(backends, "add", second, "back");
+      changeAddress(backends, "add", second, "back");
     }
     for (int i = 0; i < balancers.size(); i++) {
       NetworkNamespace balancer = balancers.get(i);
       int host = i + 1;
-      wire(balancer, "front", "10.0.0." + host + "/24", "2001:db8::" + host + "/64");
-      wire(balancer, "back", "10.1.0." + host + "/24", "2001:db8:1::" + host + "/64");
+      connectToBridge(balancer, "front", "10.0.0." + host + "/24", "2001:db8::" + host + "/64");
+      connectToBridge(balancer, "back", "10.1.0." + host + "/24", "2001:db8:1::" + host + "/64");
       balancer.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
       balancer.run("ip", "route", "add", CLIENTS4, "via", "10.0.0.200");
       balancer.run("ip", "route", "add", CLIENTS6, "via", "2001:db8::200");
@@ -84,9 +84,9 @@ public final class L4Farm implements AutoCloseable {
     processes.add(L4Hosts.start(backends, L4Hosts.BACKENDS));
     processes.add(L4Hosts.start(clients, L4Hosts.CLIENTS));
     for (Process each : processes) {
-      String said = each.inputReader(StandardCharsets.US_ASCII).readLine();
-      if (!L4Hosts.READY.equals(said)) {
-        throw new IOException("a host of the farm did not start: " + said);
+      String firstLine = each.inputReader(StandardCharsets.US_ASCII).readLine();
+      if (!L4Hosts.READY.equals(firstLine)) {
+        throw new IOException("a host of the farm did not start: " + firstLine);
       }
     }
   }
@@ -94,50 +94,50 @@ public final class L4Farm implements AutoCloseable {
   /**
    * Connects the host to a bridge with a veth pair. The host's interface is named after the bridge.
    */
-  private void wire(NetworkNamespace host, String bridge, String... addresses)
+  private void connectToBridge(NetworkNamespace host, String bridge, String... addresses)
       throws IOException, InterruptedException {
     String port = bridge + host.name().replaceFirst(".*-", "");
-    wires.run(
+    bridges.run(
         "ip", "link", "add", port, "type", "veth", "peer", "name", bridge, "netns", host.name());
-    wires.run("ip", "link", "set", port, "master", bridge, "up");
+    bridges.run("ip", "link", "set", port, "master", bridge, "up");
     host.run("ip", "link", "set", bridge, "up");
     for (String address : addresses) {
-      address(host, "add", address, bridge);
+      changeAddress(host, "add", address, bridge);
     }
   }
 
-  private static void address(NetworkNamespace host, String change, String address, String device)
+  private static void changeAddress(
+      NetworkNamespace host, String change, String address, String device)
       throws IOException, InterruptedException {
     List<String> command = new ArrayList<>(List.of("ip", "addr", change, address, "dev", device));
     if (address.contains(":") && change.equals("add")) {
-      command.add(
-          "nodad"); // Skip duplicate address detection, so that the IPv6 address is usable
-                    // immediately.
+      command.add("nodad"); // Skip duplicate address detection, so that the IPv6 address is usable
+      // immediately.
     }
     host.run(command.toArray(String[]::new));
   }
 
   /** Loads an nftables rule file in the balancer's namespace. */
-  public static void load(NetworkNamespace balancer, Path rules)
+  public static void loadNftRules(NetworkNamespace balancer, Path rules)
       throws IOException, InterruptedException {
     balancer.run("nft", "-f", rules.toAbsolutePath().toString());
   }
 
   /** Adds the VIP to the balancer and flushes the clients' neighbour cache. */
-  public void addressComesTo(NetworkNamespace balancer) throws IOException, InterruptedException {
-    address(balancer, "add", VIP4 + "/32", "front");
-    address(balancer, "add", VIP6 + "/128", "front");
+  public void assignVip(NetworkNamespace balancer) throws IOException, InterruptedException {
+    changeAddress(balancer, "add", VIP4 + "/32", "front");
+    changeAddress(balancer, "add", VIP6 + "/128", "front");
     clients.run("ip", "neigh", "flush", "all");
   }
 
   /** Removes the VIP from the balancer. */
-  public void addressLeaves(NetworkNamespace balancer) throws IOException, InterruptedException {
-    address(balancer, "del", VIP4 + "/32", "front");
-    address(balancer, "del", VIP6 + "/128", "front");
+  public void releaseVip(NetworkNamespace balancer) throws IOException, InterruptedException {
+    changeAddress(balancer, "del", VIP4 + "/32", "front");
+    changeAddress(balancer, "del", VIP6 + "/128", "front");
   }
 
   /** Returns the given numbers of IPv4 and IPv6 client addresses, IPv4 first. */
-  public static List<String> clients(int v4, int v6) {
+  public static List<String> clientAddresses(int v4, int v6) {
     List<String> clients = new ArrayList<>();
     for (int i = 0; i < v4; i++) {
       clients.add("10.9." + (1 + i / 250) + "." + (1 + i % 250));
@@ -153,15 +153,15 @@ public final class L4Farm implements AutoCloseable {
    *
    * @return for each client, the last component of the address of the backend that responded
    */
-  public Map<String, String> ask(List<String> who) throws IOException {
-    Process asking = processes.get(1);
-    BufferedWriter questions = asking.outputWriter(StandardCharsets.US_ASCII);
-    BufferedReader answers = asking.inputReader(StandardCharsets.US_ASCII);
+  public Map<String, String> queryBackends(List<String> clientAddresses) throws IOException {
+    Process clientProcess = processes.get(1);
+    BufferedWriter requests = clientProcess.outputWriter(StandardCharsets.US_ASCII);
+    BufferedReader responses = clientProcess.inputReader(StandardCharsets.US_ASCII);
     Map<String, String> backends = new TreeMap<>();
-    for (String client : who) {
-      questions.write(client + " " + (client.contains(":") ? VIP6 : VIP4) + "\n");
-      questions.flush();
-      String answer = answers.readLine();
+    for (String client : clientAddresses) {
+      requests.write(client + " " + (client.contains(":") ? VIP6 : VIP4) + "\n");
+      requests.flush();
+      String answer = responses.readLine();
       if (answer == null || !answer.matches("1[12]")) {
         throw new IOException("client " + client + " was not served: " + answer);
       }
@@ -171,7 +171,7 @@ public final class L4Farm implements AutoCloseable {
   }
 
   /** Returns the number of clients whose backend differs between the two maps. */
-  public static long moved(Map<String, String> before, Map<String, String> after) {
+  public static long countMovedClients(Map<String, String> before, Map<String, String> after) {
     return before.entrySet().stream()
         .filter(client -> !client.getValue().equals(after.get(client.getKey())))
         .count();

@@ -25,7 +25,7 @@ final class L4Hosts {
   private static final int VIRTUAL_PORT = 80;
   private static final int BACKEND_PORT = 8080;
   private static final int BACKLOG = 128;
-  private static final int PATIENCE_MS = 20_000;
+  private static final int TIMEOUT_MS = 20_000;
 
   private L4Hosts() {}
 
@@ -59,16 +59,16 @@ final class L4Hosts {
   /** Runs the backends or the clients, depending on the first argument. */
   public static void main(String... role) throws IOException {
     if (role[0].equals(BACKENDS)) {
-      serve();
+      runBackends();
     } else {
-      ask();
+      runClients();
     }
   }
 
   /**
    * Responds to each connection with the last component of the local address on which it arrived.
    */
-  private static void serve() throws IOException {
+  private static void runBackends() throws IOException {
     try (ServerSocket server = new ServerSocket(BACKEND_PORT, BACKLOG)) {
       System.out.println(READY);
       while (true) {
@@ -85,22 +85,22 @@ final class L4Hosts {
    * Reads {@code CLIENT SERVER} address pairs from standard input, connects for each pair, and
    * prints the response or the error.
    */
-  private static void ask() throws IOException {
-    BufferedReader questions =
+  private static void runClients() throws IOException {
+    BufferedReader requests =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
     System.out.println(READY);
-    for (String line = questions.readLine(); line != null; line = questions.readLine()) {
-      String[] question = line.split(" ");
-      System.out.println(answer(question[0], question[1]));
+    for (String line = requests.readLine(); line != null; line = requests.readLine()) {
+      String[] request = line.split(" ");
+      System.out.println(queryServer(request[0], request[1]));
     }
   }
 
-  private static String answer(String client, String server) {
+  private static String queryServer(String client, String server) {
     try (Socket socket = new Socket()) {
-      socket.setSoTimeout(PATIENCE_MS);
+      socket.setSoTimeout(TIMEOUT_MS);
       socket.bind(new InetSocketAddress(InetAddress.getByName(client), 0));
       InetAddress address = InetAddress.getByName(server);
-      socket.connect(new InetSocketAddress(address, VIRTUAL_PORT), PATIENCE_MS);
+      socket.connect(new InetSocketAddress(address, VIRTUAL_PORT), TIMEOUT_MS);
       return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
     } catch (IOException e) {
       return e.toString().replace('\n', ' ');

@@ -35,36 +35,36 @@ record MemberFiles(Path directory) {
   }
 
   /** Returns the file that stores the offset of the member's simulated wall clock. */
-  Path clock() {
+  Path clockOffsetFile() {
     return directory.resolve("clock");
   }
 
   /** Returns the directory for the sockets and configuration files of the member's Pounds. */
-  Path pounds() {
+  Path poundDirectory() {
     return directory.resolve("pound");
   }
 
   Path poundConfig(String farm) {
-    return pounds().resolve(farm + ".cfg");
+    return poundDirectory().resolve(farm + ".cfg");
   }
 
-  private static String tls(ClusterSpec spec, String name) {
+  private static String tlsConfigSection(ClusterSpec spec, String name) {
     if (!spec.tls) {
       return "tls { enabled = false }";
     }
-    Path files = certificates(spec);
+    Path files = certificateDirectory(spec);
     return "tls { certificate = \"%s\", key = \"%s\", ca = \"%s\" }"
         .formatted(
             files.resolve(name + ".crt"), files.resolve(name + ".key"), files.resolve("ca.crt"));
   }
 
   /** Returns the directory with the cluster's certificates and keys, including the CA key. */
-  static Path certificates(ClusterSpec spec) {
+  static Path certificateDirectory(ClusterSpec spec) {
     return spec.directory.resolve("tls");
   }
 
   void write(ClusterSpec spec, String name, List<Host> hosts) throws IOException {
-    Files.createDirectories(pounds());
+    Files.createDirectories(poundDirectory());
     StringBuilder farms = new StringBuilder();
     for (Farm farm : spec.farms.values()) {
       Path config = poundConfig(farm.name());
@@ -114,10 +114,10 @@ record MemberFiles(Path directory) {
                 control(),
                 spec.electionTimeout.toMillis(),
                 spec.heartbeat.toMillis(),
-                tls(spec, name),
+                tlsConfigSection(spec, name),
                 members,
-                pounds(),
-                pounds().resolve("%s.cfg"),
+                poundDirectory(),
+                poundDirectory().resolve("%s.cfg"),
                 farms,
                 trackFile());
     Files.writeString(

@@ -24,7 +24,7 @@ public final class MemberPound implements AutoCloseable {
   private final Farm farm;
   private final Map<String, String> environment;
   private final String[] arguments;
-  private @Nullable StandInPound process;
+  private @Nullable PoundSimulatorProcess process;
 
   MemberPound(Path directory, Farm farm, Map<String, String> environment, String... arguments) {
     this.arguments = arguments.clone();
@@ -37,8 +37,8 @@ public final class MemberPound implements AutoCloseable {
   public MemberPound start() {
     try {
       if (process == null) {
-        process = StandInPound.start(environment, directory, farm, arguments);
-      } else if (process.alive()) {
+        process = PoundSimulatorProcess.start(environment, directory, farm, arguments);
+      } else if (process.isAlive()) {
         throw new IllegalStateException("the Pound of " + farm.name() + " runs");
       } else {
         process.restart();
@@ -49,8 +49,8 @@ public final class MemberPound implements AutoCloseable {
     }
   }
 
-  public boolean alive() {
-    return process != null && process.alive();
+  public boolean isAlive() {
+    return process != null && process.isAlive();
   }
 
   /** Kills the Pound process with SIGKILL. */
@@ -59,7 +59,7 @@ public final class MemberPound implements AutoCloseable {
   }
 
   /** Returns the underlying simulator process, for operations that this class does not offer. */
-  public StandInPound process() {
+  public PoundSimulatorProcess process() {
     if (process == null) {
       throw new IllegalStateException("the Pound of " + farm.name() + " was never started");
     }
@@ -82,17 +82,17 @@ public final class MemberPound implements AutoCloseable {
    * Simulates requests with the session keys {@code PREFIX0}, {@code PREFIX1} and so on, spread
    * over the services.
    */
-  public void traffic(String prefix, int count) {
+  public void generateTraffic(String prefix, int count) {
     command("traffic " + count + " " + prefix);
   }
 
   /** Returns whether a failed send has stopped Pound's session events until its next restart. */
-  public boolean isDeaf() {
+  public boolean hasStoppedSendingEvents() {
     return command("stats").contains("deaf=true");
   }
 
   /** Returns the number of sessions in Pound, including ssyncd's canary (probe) sessions. */
-  public int count() {
+  public int sessionCount() {
     return Integer.parseInt(command("count"));
   }
 
@@ -101,7 +101,7 @@ public final class MemberPound implements AutoCloseable {
     try {
       return process().sessions().stream()
           .filter(session -> session.lastAccess() != CANARY_LAST_ACCESS)
-          .map(Session::line)
+          .map(Session::toDumpLine)
           .sorted()
           .toList();
     } catch (IOException e) {

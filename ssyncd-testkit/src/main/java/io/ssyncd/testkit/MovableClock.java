@@ -33,7 +33,7 @@ final class MovableClock {
   }
 
   /** Returns why the clock's preload library could not be compiled, or empty if it is available. */
-  static Optional<String> missing() {
+  static Optional<String> unavailableReason() {
     return Library.BUILT.problem();
   }
 
@@ -42,9 +42,9 @@ final class MovableClock {
    *
    * @param offset the file to create for the clock's offset
    */
-  static MovableClock in(Path offset) {
+  static MovableClock create(Path offset) {
     MovableClock made = new MovableClock(offset);
-    made.write();
+    made.writeOffset();
     return made;
   }
 
@@ -61,12 +61,12 @@ final class MovableClock {
   }
 
   /** Shifts the clock forward or backward, relative to its current setting. */
-  void jump(Duration by) {
+  void shift(Duration by) {
     moved = moved.plus(by);
-    write();
+    writeOffset();
   }
 
-  private void write() {
+  private void writeOffset() {
     ByteBuffer nanos = ByteBuffer.allocate(Long.BYTES).order(ByteOrder.nativeOrder());
     nanos.putLong(moved.toNanos()).flip();
     try (FileChannel file =
@@ -95,8 +95,8 @@ final class MovableClock {
         }
         // Run gcc through env, so that a missing gcc yields an error message instead of an
         // exception.
-        Command.Result compiled =
-            Command.run(
+        ExternalCommand.Result compiled =
+            ExternalCommand.run(
                 List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));
         return new Library(
             library, compiled.exit() == 0 ? Optional.empty() : Optional.of(compiled.err().strip()));

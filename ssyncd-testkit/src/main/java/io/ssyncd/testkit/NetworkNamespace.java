@@ -54,7 +54,7 @@ public final class NetworkNamespace implements AutoCloseable {
    * Returns whether this process runs as root, which is required to create namespaces and read
    * their xt_recent tables.
    */
-  public static boolean allowed() {
+  public static boolean isPermitted() {
     try {
       boolean root =
           Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid"));
@@ -81,19 +81,20 @@ public final class NetworkNamespace implements AutoCloseable {
    * Mounts a private /tmp for commands that run with the returned prefix.
    *
    * @param tmp the directory to mount; it hides the rest of the host's /tmp
-   * @return the command prefix that enters the namespace, as for {@link Host#before}
+   * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
    */
-  public List<String> withOwnTmp(Path tmp) throws IOException, InterruptedException {
-    return withOwn(tmp, Path.of("/tmp"));
+  public List<String> mountPrivateTmp(Path tmp) throws IOException, InterruptedException {
+    return mountPrivateDirectory(tmp, Path.of("/tmp"));
   }
 
   /**
    * Bind-mounts a directory inside the namespace, so that simulated hosts can have different files
    * at the same path.
    *
-   * @return the command prefix that enters the namespace, as for {@link Host#before}
+   * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
    */
-  public List<String> withOwn(Path directory, Path at) throws IOException, InterruptedException {
+  public List<String> mountPrivateDirectory(Path directory, Path at)
+      throws IOException, InterruptedException {
     List<String> enter = List.of("nsenter", "-t", Long.toString(pid()), "-n", "-m", "--");
     List<String> mount = new ArrayList<>(enter);
     mount.addAll(List.of("mount", "--bind", directory.toString(), at.toString()));
@@ -102,7 +103,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Returns the /proc directory with this namespace's xt_recent tables. */
-  public Path recentTables() {
+  public Path recentTablesDirectory() {
     return Path.of("/proc", Long.toString(pid()), "net", "xt_recent");
   }
 
@@ -110,16 +111,16 @@ public final class NetworkNamespace implements AutoCloseable {
    * Creates an xt_recent table by adding a rule that records the sender of each UDP packet to the
    * discard port.
    */
-  public void recentTable(String table, boolean v6) throws IOException, InterruptedException {
-    recentRule("-A", table, v6);
+  public void createRecentTable(String table, boolean v6) throws IOException, InterruptedException {
+    changeRecentRule("-A", table, v6);
   }
 
   /** Deletes the table's firewall rule, which also removes the xt_recent table. */
   public void dropRecentTable(String table, boolean v6) throws IOException, InterruptedException {
-    recentRule("-D", table, v6);
+    changeRecentRule("-D", table, v6);
   }
 
-  private void recentRule(String what, String table, boolean v6)
+  private void changeRecentRule(String what, String table, boolean v6)
       throws IOException, InterruptedException {
     run(
         v6 ? "ip6tables-legacy" : "iptables-legacy",
@@ -139,7 +140,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Adds an IP address to the loopback interface, so that packets can be sent from it. */
-  public void address(String address) throws IOException, InterruptedException {
+  public void addAddress(String address) throws IOException, InterruptedException {
     boolean v6 = address.indexOf(':') >= 0;
     List<String> command = new ArrayList<>(List.of("ip", "addr", "replace"));
     command.add(address + (v6 ? "/128" : "/32"));
@@ -151,7 +152,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Sends UDP packets from a local address to the discard port of the same address. */
-  public void packets(String address, int count) throws IOException, InterruptedException {
+  public void sendPackets(String address, int count) throws IOException, InterruptedException {
     run(
         "bash",
         "-c",
@@ -236,9 +237,9 @@ public final class NetworkNamespace implements AutoCloseable {
         .ignoreExceptions()
         .until(() -> !holder.isAlive() || isInside(ours));
     if (!holder.isAlive()) {
-      byte[] said = holder.getInputStream().readAllBytes();
+      byte[] output = holder.getInputStream().readAllBytes();
       throw new IOException(
-          "no process in namespace " + name + ": " + new String(said, StandardCharsets.UTF_8));
+          "no process in namespace " + name + ": " + new String(output, StandardCharsets.UTF_8));
     }
   }
 

@@ -22,12 +22,12 @@ public interface PoundProcess extends AutoCloseable {
    *
    * @throws IOException if the simulator fails to start
    */
-  static StandInPound standIn(Path directory, Farm farm) throws IOException {
-    return StandInPound.start(directory, farm);
+  static PoundSimulatorProcess startSimulator(Path directory, Farm farm) throws IOException {
+    return PoundSimulatorProcess.start(directory, farm);
   }
 
   /** Starts the real Pound named by {@code SSYNCD_POUND}, in a private mount namespace. */
-  static RealPound real(Path directory, Farm farm) throws IOException {
+  static RealPound startReal(Path directory, Farm farm) throws IOException {
     return RealPound.start(directory, farm);
   }
 
@@ -44,18 +44,18 @@ public interface PoundProcess extends AutoCloseable {
   long pid();
 
   /** Returns whether the process identified by {@link #pid} is still running. */
-  boolean alive();
+  boolean isAlive();
 
   /**
    * Kills the process that owns the session socket, and waits until its replacement is listening.
    */
   void restart() throws IOException;
 
-  /** Rewrites the pound.cfg. The change takes effect on {@link #startAgain}. */
+  /** Rewrites the pound.cfg. The change takes effect on {@link #restartWithCurrentConfig}. */
   void configure(Farm changed) throws IOException;
 
   /** Stops all of Pound's processes and starts Pound with the current pound.cfg. */
-  void startAgain() throws IOException;
+  void restartWithCurrentConfig() throws IOException;
 
   /** Makes a client request with the given session key, which refreshes or creates the session. */
   void request(int listener, int service, byte[] key) throws IOException;

@@ -1,7 +1,7 @@
 package io.ssyncd.testkit;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -23,7 +23,7 @@ public final class PoundTraffic {
    *
    * @param address the client's source address
    */
-  public static String key(SessionType type, String name, String address) {
+  public static String sessionKey(SimulatorSessionType type, String name, String address) {
     return switch (type) {
       case IP -> address;
       case BASIC ->
@@ -37,15 +37,15 @@ public final class PoundTraffic {
    * Makes one request and waits for the complete response.
    *
    * @param listener the listener's index, or -1 for a global service
-   * @param key a loopback address for {@link SessionType#IP}; otherwise bytes without spaces or
-   *     line breaks
+   * @param key a loopback address for {@link SimulatorSessionType#IP}; otherwise bytes without
+   *     spaces or line breaks
    * @return the status line, or an empty string if the connection closed without one
    */
   static String request(Farm farm, int listener, int service, byte[] key) throws IOException {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
     Farm.Service to = (listener < 0 ? farm.globals() : at.services()).get(service);
     String path = listener < 0 ? to.globalPathAt(service) : to.pathAt(service);
-    String answer = answer(new InetSocketAddress(at.address(), at.port()), to, path, key);
+    String answer = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return answer.lines().findFirst().orElse("");
   }
 
@@ -54,11 +54,11 @@ public final class PoundTraffic {
    *
    * @param at the listener's address
    * @param path the service's URL path
-   * @param key see {@link #request}; for {@link SessionType#IP}, any address of this host
+   * @param key see {@link #request}; for {@link SimulatorSessionType#IP}, any address of this host
    */
-  public static String answer(InetSocketAddress at, Farm.Service to, String path, byte[] key)
+  public static String fetchResponse(InetSocketAddress at, Farm.Service to, String path, byte[] key)
       throws IOException {
-    return answer(at, to, path, key, TIMEOUT_MILLIS);
+    return fetchResponse(at, to, path, key, TIMEOUT_MILLIS);
   }
 
   /**
@@ -66,22 +66,22 @@ public final class PoundTraffic {
    *
    * @param timeoutMillis the timeout for connecting and for each read
    */
-  public static String answer(
+  public static String fetchResponse(
       InetSocketAddress at, Farm.Service to, String path, byte[] key, int timeoutMillis)
       throws IOException {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(timeoutMillis);
-      if (to.type() == SessionType.IP) {
+      if (to.type() == SimulatorSessionType.IP) {
         String source = new String(key, StandardCharsets.ISO_8859_1);
         socket.bind(new InetSocketAddress(InetAddress.getByName(source), 0));
       }
       socket.connect(at, timeoutMillis);
-      socket.getOutputStream().write(head(to, path, key));
+      socket.getOutputStream().write(buildRequest(to, path, key));
       return new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1);
     }
   }
 
-  private static byte[] head(Farm.Service to, String start, byte[] keyBytes) {
+  private static byte[] buildRequest(Farm.Service to, String start, byte[] keyBytes) {
     String key = new String(keyBytes, StandardCharsets.ISO_8859_1);
     String path = start;
     String header = "";

@@ -31,9 +31,9 @@ import org.awaitility.Awaitility;
  * restart.
  */
 public final class RealPound implements PoundProcess {
-  private static final Duration START = Duration.ofSeconds(20);
-  private static final int LEAST_PORT = 20_000;
-  private static final int MOST_PORT = 32_000;
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(20);
+  private static final int MIN_PORT = 20_000;
+  private static final int MAX_PORT = 32_000;
   private static final int MAX_PORT_TRIES = 1_000;
 
   private final Path directory;
@@ -42,7 +42,7 @@ public final class RealPound implements PoundProcess {
   private final Path config;
   private final Path log;
   private final BackendServers backends = new BackendServers();
-  private Poundctl poundctl;
+  private PoundctlRunner poundctl;
   private Process process;
   private ProcessHandle worker;
 
@@ -57,8 +57,9 @@ public final class RealPound implements PoundProcess {
     this.worker = awaitWorker(-1);
   }
 
-  private Poundctl poundctl() {
-    return new Poundctl(binary().resolveSibling("poundctl"), directory.resolve("pound.ctl"), farm);
+  private PoundctlRunner poundctl() {
+    return new PoundctlRunner(
+        binary().resolveSibling("poundctl"), directory.resolve("pound.ctl"), farm);
   }
 
   @Override
@@ -77,8 +78,8 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void startAgain() throws IOException {
-    end();
+  public void restartWithCurrentConfig() throws IOException {
+    killAllProcesses();
     Files.deleteIfExists(socket());
     Files.deleteIfExists(directory.resolve("pound.ctl"));
     farm = configured;
@@ -88,7 +89,7 @@ public final class RealPound implements PoundProcess {
   }
 
   /** Returns why a real Pound cannot run on this machine, or empty if it can. */
-  public static Optional<String> unavailable() {
+  public static Optional<String> unavailableReason() {
     String binary = System.getenv(REAL_POUND);
     if (binary == null || binary.isBlank()) {
       return Optional.of(REAL_POUND + " is not set");
@@ -103,7 +104,7 @@ public final class RealPound implements PoundProcess {
 
   /** Starts a real Pound and waits for its session socket. */
   public static RealPound start(Path directory, Farm farm) throws IOException {
-    Optional<String> reason = unavailable();
+    Optional<String> reason = unavailableReason();
     if (reason.isPresent()) {
       throw new IOException(reason.get());
     }
@@ -147,7 +148,7 @@ public final class RealPound implements PoundProcess {
   }
 
   private Farm.Backend withPort(Farm.Backend b) throws IOException {
-    if (b.redirect() || b.port() != 0) {
+    if (b.isRedirect() || b.port() != 0) {
       return b;
     }
     Farm.Backend found =
@@ -162,7 +163,7 @@ public final class RealPound implements PoundProcess {
    */
   private static int freePort(String address) throws IOException {
     for (int tries = 0; tries < MAX_PORT_TRIES; tries++) {
-      int port = ThreadLocalRandom.current().nextInt(LEAST_PORT, MOST_PORT);
+      int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT);
       try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName(address))) {
         return socket.getLocalPort();
       } catch (BindException e) {
@@ -184,11 +185,11 @@ public final class RealPound implements PoundProcess {
   }
 
   /** Waits until Pound has a worker process with a new pid and its sockets exist. */
-  private ProcessHandle awaitWorker(long except) {
+  private ProcessHandle awaitWorker(long previousPid) {
     return Awaitility.await("a worker of Pound listens")
-        .atMost(START)
+        .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> listeningWorker(except), Optional::isPresent)
+        .until(() -> listeningWorker(previousPid), Optional::isPresent)
         .orElseThrow();
   }
 
@@ -196,13 +197,13 @@ public final class RealPound implements PoundProcess {
    * Returns Pound's new worker process once the session and control sockets exist, or empty until
    * then.
    */
-  private Optional<ProcessHandle> listeningWorker(long except) throws IOException {
+  private Optional<ProcessHandle> listeningWorker(long previousPid) throws IOException {
     if (!process.isAlive()) {
       throw new IllegalStateException("Pound did not start: " + log());
     }
     boolean there = Files.exists(socket()) && Files.exists(directory.resolve("pound.ctl"));
     return there
-        ? process.children().filter(child -> child.pid() != except).findFirst()
+        ? process.children().filter(child -> child.pid() != previousPid).findFirst()
         : Optional.empty();
   }
 
@@ -227,7 +228,7 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public boolean alive() {
+  public boolean isAlive() {
     return worker.isAlive();
   }
 
@@ -248,12 +249,12 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void add(int listener, int service, byte[] key, int backend) throws IOException {
-    poundctl.run("-N", "" + listener, "" + service, argument(key), "" + backend);
+    poundctl.run("-N", "" + listener, "" + service, keyToArgument(key), "" + backend);
   }
 
   @Override
   public void delete(int listener, int service, byte[] key) throws IOException {
-    poundctl.run("-n", "" + listener, "" + service, argument(key));
+    poundctl.run("-n", "" + listener, "" + service, keyToArgument(key));
   }
 
   @Override
@@ -278,7 +279,7 @@ public final class RealPound implements PoundProcess {
     request(listener, service, session.key());
   }
 
-  private static String argument(byte[] key) {
+  private static String keyToArgument(byte[] key) {
     for (byte b : key) {
       if (b < 0x20) {
         throw new IllegalArgumentException("not a key for a command line");
@@ -303,7 +304,7 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void close() {
-    end();
+    killAllProcesses();
     backends.close();
   }
 
@@ -311,7 +312,7 @@ public final class RealPound implements PoundProcess {
    * Kills Pound and its children with SIGKILL, because the worker may be hung after heap
    * corruption.
    */
-  private void end() {
+  private void killAllProcesses() {
     List<ProcessHandle> all = new ArrayList<>(process.descendants().toList());
     process.destroyForcibly();
     all.forEach(ProcessHandle::destroyForcibly);

@@ -20,12 +20,12 @@ public final class SyncClient implements Closeable {
   /**
    * Delay between write attempts while the socket buffer is full. Sleeping leaves the CPU to Pound.
    */
-  private static final int FULL_NANOS = 500_000;
+  private static final int WRITE_RETRY_NANOS = 500_000;
 
   private final SocketChannel channel;
   private final Selector selector;
   private final ByteArrayOutputStream received = new ByteArrayOutputStream();
-  private boolean ended;
+  private boolean closedByPeer;
 
   private SyncClient(SocketChannel channel, Selector selector) {
     this.channel = channel;
@@ -46,7 +46,7 @@ public final class SyncClient implements Closeable {
     ByteBuffer b = ByteBuffer.wrap(bytes);
     while (b.hasRemaining()) {
       if (channel.write(b) == 0) {
-        LockSupport.parkNanos(this, FULL_NANOS);
+        LockSupport.parkNanos(this, WRITE_RETRY_NANOS);
       }
     }
   }
@@ -55,16 +55,16 @@ public final class SyncClient implements Closeable {
    * Sends the bytes and waits briefly for the peer to react. Returns false if the peer closed the
    * connection.
    */
-  public boolean sendUnlessEnded(byte[] bytes, Duration atMost) throws IOException {
+  public boolean sendAndCheckOpen(byte[] bytes, Duration atMost) throws IOException {
     try {
       send(bytes);
     } catch (IOException e) {
-      ended = true;
+      closedByPeer = true;
     }
-    if (!ended) {
-      fill(atMost.toMillis());
+    if (!closedByPeer) {
+      receiveWithin(atMost.toMillis());
     }
-    return !ended;
+    return !closedByPeer;
   }
 
   /** Half-closes the connection, which Pound treats as a full close. */
@@ -78,8 +78,8 @@ public final class SyncClient implements Closeable {
    */
   public byte[] read(int count, Duration atMost) throws IOException {
     long end = System.nanoTime() + atMost.toNanos();
-    while (received.size() < count && !ended && System.nanoTime() < end) {
-      fill(Math.max(1, (end - System.nanoTime()) / 1_000_000));
+    while (received.size() < count && !closedByPeer && System.nanoTime() < end) {
+      receiveWithin(Math.max(1, (end - System.nanoTime()) / 1_000_000));
     }
     byte[] all = received.toByteArray();
     received.reset();
@@ -92,7 +92,7 @@ public final class SyncClient implements Closeable {
 
   /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration quiet) throws IOException {
-    while (!ended && fill(quiet.toMillis())) {
+    while (!closedByPeer && receiveWithin(quiet.toMillis())) {
       // Keep reading while data arrives.
     }
     byte[] all = received.toByteArray();
@@ -101,7 +101,7 @@ public final class SyncClient implements Closeable {
   }
 
   /** Reads until no data has arrived for the given duration, and returns the parsed frames. */
-  public List<SyncFrame> frames(Duration quiet) throws IOException {
+  public List<SyncFrame> readFrames(Duration quiet) throws IOException {
     return SyncFrame.parse(readUntilQuiet(quiet));
   }
 
@@ -111,17 +111,18 @@ public final class SyncClient implements Closeable {
    * @param expected the number of frames to wait for; the result has fewer after a timeout, and
    *     more if more arrive
    */
-  public List<SyncFrame> frames(int expected, Duration atMost, Duration quiet) throws IOException {
+  public List<SyncFrame> readFrames(int expected, Duration atMost, Duration quiet)
+      throws IOException {
     long end = System.nanoTime() + atMost.toNanos();
     byte[] all = readUntilQuiet(quiet);
-    while (wholeFrames(all) < expected && !ended && System.nanoTime() < end) {
+    while (countCompleteFrames(all) < expected && !closedByPeer && System.nanoTime() < end) {
       all = SyncFrame.concat(all, readUntilQuiet(quiet));
     }
     return SyncFrame.parse(all);
   }
 
   /** Returns the number of frames in the bytes, or -1 if the last frame is incomplete. */
-  private static int wholeFrames(byte[] bytes) {
+  private static int countCompleteFrames(byte[] bytes) {
     try {
       return SyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
@@ -132,26 +133,26 @@ public final class SyncClient implements Closeable {
   }
 
   /** Requests a dump of the farm's sessions and returns the frames. */
-  public List<SyncFrame> dump(String farm, Duration quiet) throws IOException {
-    return dump(farm, 0, Duration.ZERO, quiet);
+  public List<SyncFrame> requestDump(String farm, Duration quiet) throws IOException {
+    return requestDump(farm, 0, Duration.ZERO, quiet);
   }
 
   /**
    * Requests a dump of the farm's sessions and waits for at least the expected number of frames.
    */
-  public List<SyncFrame> dump(String farm, int expected, Duration atMost, Duration quiet)
+  public List<SyncFrame> requestDump(String farm, int expected, Duration atMost, Duration quiet)
       throws IOException {
     send(SyncFrame.syncRequest(farm));
-    return frames(expected, atMost, quiet);
+    return readFrames(expected, atMost, quiet);
   }
 
   /** Returns whether Pound has closed the connection. */
-  public boolean ended() {
-    return ended;
+  public boolean isClosedByPeer() {
+    return closedByPeer;
   }
 
   /** Waits for data and buffers it. Returns false after a timeout or at end of stream. */
-  private boolean fill(long millis) throws IOException {
+  private boolean receiveWithin(long millis) throws IOException {
     if (selector.select(millis) == 0) {
       return false;
     }
@@ -159,7 +160,7 @@ public final class SyncClient implements Closeable {
     ByteBuffer b = ByteBuffer.allocate(READ_BYTES);
     int count = readOrEnd(b);
     if (count < 0) {
-      ended = true;
+      closedByPeer = true;
       return false;
     }
     received.write(b.array(), 0, count);

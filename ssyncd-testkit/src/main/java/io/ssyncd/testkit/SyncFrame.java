@@ -38,7 +38,7 @@ public record SyncFrame(
 
   /** Returns an encoded SYNC_REQUEST frame, which requests a dump of all sessions. */
   public static byte[] syncRequest(String farm) {
-    return new SyncFrame(SYNC_REQUEST, farm, 0, 0, 0, NONE, NONE, 0).bytes();
+    return new SyncFrame(SYNC_REQUEST, farm, 0, 0, 0, NONE, NONE, 0).encode();
   }
 
   /** Returns a well-formed WRITE frame, whose key and content include a trailing NUL. */
@@ -89,15 +89,15 @@ public record SyncFrame(
   }
 
   /** Encodes the frame with its correct length in the header. */
-  public byte[] bytes() {
-    byte[] frame = bytes(0);
+  public byte[] encode() {
+    byte[] frame = encode(0);
     frame[3] = (byte) frame.length;
     frame[4] = (byte) (frame.length >>> 8);
     return frame;
   }
 
   /** Encodes the frame with an arbitrary value in the length field. Pound itself always sends 5. */
-  public byte[] bytes(int len) {
+  public byte[] encode(int len) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     ByteBuffer b = ByteBuffer.allocate(64 + name.length + key.length + content.length);
     b.order(ByteOrder.LITTLE_ENDIAN);
@@ -127,7 +127,7 @@ public record SyncFrame(
       }
       b.getShort();
       try {
-        frames.add(next(b));
+        frames.add(parseFrameBody(b));
       } catch (java.nio.BufferUnderflowException e) {
         throw new IllegalArgumentException("the frame at byte " + at + " is cut", e);
       }
@@ -135,17 +135,17 @@ public record SyncFrame(
     return frames;
   }
 
-  private static SyncFrame next(ByteBuffer b) {
+  private static SyncFrame parseFrameBody(ByteBuffer b) {
     int action = b.get();
-    String farm = new String(string(b), StandardCharsets.UTF_8);
+    String farm = new String(readLengthPrefixed(b), StandardCharsets.UTF_8);
     if (action == SYNC_REQUEST) {
       return new SyncFrame(action, farm, 0, 0, 0, NONE, NONE, 0);
     }
     int listener = b.getInt();
     int service = b.getInt();
     int backend = b.getInt();
-    byte[] key = string(b);
-    byte[] content = hasContent(action) ? string(b) : NONE;
+    byte[] key = readLengthPrefixed(b);
+    byte[] content = hasContent(action) ? readLengthPrefixed(b) : NONE;
     long lastAccess = hasContent(action) ? b.getLong() : 0;
     return new SyncFrame(action, farm, listener, service, backend, key, content, lastAccess);
   }
@@ -154,7 +154,7 @@ public record SyncFrame(
     return action == ADD || action == UPDATE || action == WRITE;
   }
 
-  private static byte[] string(ByteBuffer b) {
+  private static byte[] readLengthPrefixed(ByteBuffer b) {
     byte[] value = new byte[b.get() & 0xff];
     b.get(value);
     return value;

@@ -14,7 +14,7 @@ import jnr.unixsocket.UnixSocketOptions;
  * thread-safe.
  */
 public final class SystemdSocket implements AutoCloseable {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration RECEIVE_TIMEOUT = Duration.ofSeconds(60);
   private static final int MAX_BYTES = 16 * 1024;
 
   private final UnixDatagramChannel channel;
@@ -27,14 +27,14 @@ public final class SystemdSocket implements AutoCloseable {
    */
   public SystemdSocket(String address) throws IOException {
     channel = UnixDatagramChannel.open();
-    boolean named = address.startsWith("@");
+    boolean isAbstract = address.startsWith("@");
     Object unused =
-        channel.bind(new UnixSocketAddress(named ? "\0" + address.substring(1) : address));
-    unused = channel.setOption(UnixSocketOptions.SO_RCVTIMEO, (int) PATIENCE.toMillis());
+        channel.bind(new UnixSocketAddress(isAbstract ? "\0" + address.substring(1) : address));
+    unused = channel.setOption(UnixSocketOptions.SO_RCVTIMEO, (int) RECEIVE_TIMEOUT.toMillis());
   }
 
   /** Waits for the next datagram and returns its assignments, such as {@code READY=1}. */
-  public List<String> next() throws IOException {
+  public List<String> receive() throws IOException {
     ByteBuffer datagram = ByteBuffer.allocate(MAX_BYTES);
     Object unused = channel.receive(datagram);
     return List.of(StandardCharsets.UTF_8.decode(datagram.flip()).toString().split("\n"));
@@ -44,12 +44,12 @@ public final class SystemdSocket implements AutoCloseable {
    * Receives datagrams until one contains the given assignment, and returns all assignments of that
    * datagram.
    */
-  public List<String> until(String assignment) throws IOException {
-    List<String> said = next();
-    while (!said.contains(assignment)) {
-      said = next();
+  public List<String> receiveUntil(String assignment) throws IOException {
+    List<String> assignments = receive();
+    while (!assignments.contains(assignment)) {
+      assignments = receive();
     }
-    return said;
+    return assignments;
   }
 
   @Override

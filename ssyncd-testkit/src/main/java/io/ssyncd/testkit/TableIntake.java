@@ -23,7 +23,7 @@ public final class TableIntake implements Intake {
   private int replacements;
   private long sequence;
   private boolean full;
-  private volatile boolean labels;
+  private volatile boolean labelsEnabled;
 
   /** Creates an intake whose replicated state is empty. */
   public TableIntake() {
@@ -54,7 +54,7 @@ public final class TableIntake implements Intake {
    * Records that the farm, table or map was cleared or purged at the given time, without deleting
    * records. This simulates a member that learned of the deletion from a snapshot.
    */
-  public synchronized void watermark(Scope scope, long atMs) {
+  public synchronized void addDropWatermark(Scope scope, long atMs) {
     UUID request =
         new DropWatermark(DropWatermark.Target.of(scope.kind(), scope), atMs).newRequestId();
     table.apply(
@@ -66,7 +66,7 @@ public final class TableIntake implements Intake {
    * Simulates a full ingest queue. While the queue is full, {@link #offer} drops every mutation and
    * returns false.
    */
-  public synchronized void full(boolean now) {
+  public synchronized void setFull(boolean now) {
     full = now;
   }
 
@@ -74,13 +74,13 @@ public final class TableIntake implements Intake {
    * Simulates a cluster in which all members support session labels, so that {@link #readsLabels}
    * returns true.
    */
-  public void readLabels() {
-    labels = true;
+  public void enableLabels() {
+    labelsEnabled = true;
   }
 
   @Override
   public boolean readsLabels() {
-    return labels;
+    return labelsEnabled;
   }
 
   @Override
@@ -94,17 +94,19 @@ public final class TableIntake implements Intake {
   }
 
   /** Returns how often the source has reported that its process, such as Pound, was replaced. */
-  public synchronized int replacements() {
+  public synchronized int replacementCount() {
     return replacements;
   }
 
-  /** Returns the mutations accepted since the last call of {@link #forget}, in order. */
-  public synchronized List<Mutation> offered() {
+  /**
+   * Returns the mutations accepted since the last call of {@link #clearOfferedMutations}, in order.
+   */
+  public synchronized List<Mutation> offeredMutations() {
     return List.copyOf(offered);
   }
 
   /** Clears the list of offered mutations. The replicated state is not changed. */
-  public synchronized void forget() {
+  public synchronized void clearOfferedMutations() {
     offered.clear();
   }
 }

@@ -25,20 +25,20 @@ public final class WatchStream implements AutoCloseable {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private final SocketChannel channel;
-  private final CompletableFuture<Void> began = new CompletableFuture<>();
+  private final CompletableFuture<Void> firstItemReceived = new CompletableFuture<>();
 
   /**
    * Is notified of each Pound session that the watched member adds to or updates in its replicated
    * state.
    */
-  public interface Puts {
+  public interface PutListener {
     /**
      * Called on the reader thread for each added or updated session.
      *
      * @param key the session's key
      * @param nanos the {@link System#nanoTime} at which this process read the event
      */
-    void put(String key, long nanos);
+    void onPut(String key, long nanos);
   }
 
   private WatchStream(SocketChannel channel) {
@@ -50,21 +50,21 @@ public final class WatchStream implements AutoCloseable {
    *
    * @throws IOException if no daemon listens on the control socket
    */
-  public static WatchStream open(Path control, Puts puts) throws IOException {
+  public static WatchStream open(Path control, PutListener listener) throws IOException {
     SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
     channel.connect(UnixDomainSocketAddress.of(control));
     byte[] request =
         (ControlCall.request("watch").put("reveal", true) + "\n").getBytes(StandardCharsets.UTF_8);
     channel.write(ByteBuffer.wrap(request));
     WatchStream stream = new WatchStream(channel);
-    Thread reader = new Thread(() -> stream.read(puts), "watch " + control);
+    Thread reader = new Thread(() -> stream.read(listener), "watch " + control);
     reader.setDaemon(true);
     reader.start();
-    stream.began.join();
+    stream.firstItemReceived.join();
     return stream;
   }
 
-  private void read(Puts puts) {
+  private void read(PutListener listener) {
     try (BufferedReader lines =
         new BufferedReader(Channels.newReader(channel, StandardCharsets.UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
@@ -73,15 +73,15 @@ public final class WatchStream implements AutoCloseable {
         if (item.isMissingNode()) {
           throw new IOException("the watch ended: " + line);
         }
-        began.complete(null);
+        firstItemReceived.complete(null);
         if (item.path("op").asText().equals("put")
             && item.path("kind").asText().equals("http")
             && item.hasNonNull("key")) {
-          puts.put(item.path("key").asText(), now);
+          listener.onPut(item.path("key").asText(), now);
         }
       }
     } catch (IOException e) {
-      if (!began.completeExceptionally(e) && channel.isOpen()) {
+      if (!firstItemReceived.completeExceptionally(e) && channel.isOpen()) {
         log.error("the watch broke off", e);
       }
     }

@@ -1,6 +1,6 @@
 /**
  * Shared support for system tests: real processes, network namespaces and private mounts. Start
- * with {@link ClusterSpec} and {@link Cluster}.
+ * with {@link ClusterSpec} and {@link DaemonCluster}.
  */
 @NullMarked
 package io.ssyncd.testkit;

@@ -12,18 +12,18 @@ import org.junit.jupiter.api.Test;
 /** Who hears what, and when nobody does any more. */
 abstract class ConnectionsContract extends PoundConformance {
   @Test
-  void nobodyHearsBeforeSyncRequest() throws IOException {
+  void sendsNoEventsBeforeSyncRequest() throws IOException {
     SyncClient client = connect();
     pound.add(0, 3, key("before"), 1);
 
-    assertThat(client.frames(QUIET)).isEmpty();
+    assertThat(client.readFrames(QUIET)).isEmpty();
     assertThat(keys(dump(client, 1))).containsExactly("before");
   }
 
   @Test
-  void aWriteSilencesNobodyForLong() throws IOException {
+  void eventsContinueAfterAWrite() throws IOException {
     SyncClient client = listen();
-    client.send(write(0, 3, 1, "written").bytes());
+    client.send(write(0, 3, 1, "written").encode());
     Awaitility.await().atMost(SOON).until(() -> pound.sessions().size() == 1);
 
     pound.add(0, 3, key("after"), 1);
@@ -32,17 +32,17 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void aNewConnectionStealsTheStreamAndHearsNothingUntilItAsks() throws IOException {
+  void newConnectionTakesOverEventStreamAndPausesItUntilSyncRequest() throws IOException {
     SyncClient old = listen();
     SyncClient young = accepted("young");
     pound.add(0, 3, key("a"), 1);
 
-    assertThat(old.frames(QUIET)).isEmpty();
-    assertThat(young.frames(QUIET)).isEmpty();
+    assertThat(old.readFrames(QUIET)).isEmpty();
+    assertThat(young.readFrames(QUIET)).isEmpty();
 
     old.send(SyncFrame.syncRequest(FARM));
     assertThat(keys(frames(young, 2))).containsExactlyInAnyOrder("a", "young");
-    assertThat(old.frames(QUIET)).isEmpty();
+    assertThat(old.readFrames(QUIET)).isEmpty();
     pound.add(0, 3, key("b"), 1);
     assertThat(keys(frames(young, 1))).containsExactly("b");
   }
@@ -50,7 +50,7 @@ abstract class ConnectionsContract extends PoundConformance {
   /** A connection that Pound has accepted: it took a WRITE of that key from it. */
   private SyncClient accepted(String text) throws IOException {
     SyncClient client = connect();
-    client.send(write(0, 3, 1, text).bytes());
+    client.send(write(0, 3, 1, text).encode());
     Awaitility.await()
         .atMost(SOON)
         .until(() -> pound.sessions().stream().anyMatch(s -> s.keyText().equals(text)));
@@ -58,7 +58,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void anyCloseSilencesEverybodyUntilTheNextConnection() throws IOException {
+  void closingAnyConnectionStopsEventsUntilNextConnection() throws IOException {
     SyncClient old = listen();
     SyncClient young = accepted("young");
     assertThat(dump(young, 1)).hasSize(1);
@@ -68,16 +68,16 @@ abstract class ConnectionsContract extends PoundConformance {
         .until(
             () -> {
               pound.add(0, 3, key("young"), 1);
-              return young.frames(QUIET).isEmpty();
+              return young.readFrames(QUIET).isEmpty();
             });
 
-    assertThat(young.dump(FARM, QUIET)).isEmpty();
+    assertThat(young.requestDump(FARM, QUIET)).isEmpty();
 
     assertThat(keys(dump(connect(), 1))).containsExactly("young");
   }
 
   @Test
-  void aHalfCloseIsAClose() throws IOException {
+  void halfCloseEndsTheConnection() throws IOException {
     SyncClient client = listen();
     client.shutdownOutput();
 
@@ -85,40 +85,40 @@ abstract class ConnectionsContract extends PoundConformance {
         .atMost(SOON)
         .until(
             () -> {
-              client.frames(Duration.ofMillis(20));
-              return client.ended();
+              client.readFrames(Duration.ofMillis(20));
+              return client.isClosedByPeer();
             });
   }
 
   @Test
-  void whatIsSentRightBeforeACloseMayBeLost() throws IOException {
+  void writeSentJustBeforeCloseMayBeLost() throws IOException {
     int sent = 0;
     do {
       for (int i = 0; i < 50; i++, sent++) {
         try (SyncClient client = connect()) {
-          client.send(write(0, 3, 1, "last-words-" + sent).bytes());
+          client.send(write(0, 3, 1, "last-words-" + sent).encode());
         }
       }
     } while (pound.sessions().size() == sent && sent < 2_000);
     int kept = pound.sessions().size();
 
     assertThat(kept).isLessThan(sent);
-    assertThat(pound.alive()).isTrue();
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void afterAFailedSendPoundIsDeafButTakesWrites() throws IOException {
+  void afterFailedSendPoundStopsSendingEventsButAcceptsWrites() throws IOException {
     SyncClient client = listen();
-    deafen(client);
+    breakEventStream(client);
 
     pound.add(0, 3, key("unheard"), 1);
     SyncClient next = connect();
-    assertThat(next.dump(FARM, QUIET)).isEmpty();
-    next.send(write(0, 3, 1, "written").bytes());
+    assertThat(next.requestDump(FARM, QUIET)).isEmpty();
+    next.send(write(0, 3, 1, "written").encode());
     Awaitility.await()
         .atMost(SOON)
         .until(() -> pound.sessions().stream().anyMatch(s -> s.keyText().equals("written")));
-    assertThat(next.dump(FARM, QUIET)).isEmpty();
+    assertThat(next.requestDump(FARM, QUIET)).isEmpty();
 
     pound.restart();
     SyncClient last = listen();
@@ -127,18 +127,18 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   /** Lets Pound run into a full socket, and hangs up while it waits there. */
-  private void deafen(SyncClient client) throws IOException {
-    Thread traffic = background(600);
-    awaitStandstill();
+  private void breakEventStream(SyncClient client) throws IOException {
+    Thread traffic = startBackgroundTraffic(600);
+    awaitTrafficBlocked();
     client.close();
     Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> !traffic.isAlive());
   }
 
   @Test
-  void aClientThatDoesNotReadStopsTheTraffic() throws IOException {
+  void syncClientThatDoesNotReadBlocksHttpTraffic() throws IOException {
     SyncClient client = listen();
-    Thread traffic = background(600);
-    awaitStandstill();
+    Thread traffic = startBackgroundTraffic(600);
+    awaitTrafficBlocked();
     assertThat(traffic.isAlive()).isTrue();
 
     int heard = 0;
@@ -150,7 +150,7 @@ abstract class ConnectionsContract extends PoundConformance {
     Awaitility.await().atMost(SOON).until(() -> !traffic.isAlive());
   }
 
-  private Thread background(int count) {
+  private Thread startBackgroundTraffic(int count) {
     progress.set(0);
     Thread traffic =
         new Thread(
@@ -173,7 +173,7 @@ abstract class ConnectionsContract extends PoundConformance {
   private final AtomicInteger progress = new AtomicInteger();
 
   /** Until some hundred frames are out and no more follow. */
-  private void awaitStandstill() {
+  private void awaitTrafficBlocked() {
     int[] last = {-1};
     Awaitility.await()
         .atMost(Duration.ofSeconds(30))

@@ -15,17 +15,17 @@ abstract class ExpiryContract extends PoundConformance {
   abstract void sweep() throws IOException;
 
   @Test
-  void theSweepDeletesWhatHasOutlivedItsTtlInTheCapturedBytes() throws IOException {
+  void expiredSessionsProduceTheCapturedDeleteEvents() throws IOException {
     SyncClient client = listen();
-    byte[] captured = Vectors.bytes("28");
+    byte[] captured = ProtocolCaptures.bytes("28");
     long now = System.currentTimeMillis() / 1000;
     for (SyncFrame gone : SyncFrame.parse(captured)) {
       client.send(
           SyncFrame.write(FARM, 1, 1, gone.backend(), gone.keyText(), now - Fixture.SHORT - 2)
-              .bytes());
+              .encode());
     }
-    client.send(SyncFrame.write(FARM, 1, 1, 0, "fresh", now + 1_000).bytes());
-    client.send(SyncFrame.write(FARM, 0, 3, 1, "long TTL", now - 1_000).bytes());
+    client.send(SyncFrame.write(FARM, 1, 1, 0, "fresh", now + 1_000).encode());
+    client.send(SyncFrame.write(FARM, 0, 3, 1, "long TTL", now - 1_000).encode());
     assertThat(dump(client, 5)).hasSize(5);
 
     sweep();

@@ -4,7 +4,7 @@ import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Farm.Backend;
 import io.ssyncd.pound.standin.Farm.Listener;
 import io.ssyncd.pound.standin.Farm.Service;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import java.util.List;
 
 /** The farm that the captures come from, as far as they show it, and some services more. */
@@ -38,18 +38,22 @@ final class Fixture {
         FARM,
         List.of(
             listener(
-                service("ip", SessionType.IP, "", LONG, 2),
-                service("cookie", SessionType.COOKIE, "sid", LONG, 2),
-                service("url", SessionType.URL, "id", LONG, 2),
-                service("parm", SessionType.PARM, "", LONG, 2)),
+                service("ip", SimulatorSessionType.IP, "", LONG, 2),
+                service("cookie", SimulatorSessionType.COOKIE, "sid", LONG, 2),
+                service("url", SimulatorSessionType.URL, "id", LONG, 2),
+                service("parm", SimulatorSessionType.PARM, "", LONG, 2)),
             listener(
-                service("basic", SessionType.BASIC, "", LONG, 2),
-                service("header", SessionType.HEADER, "X-User", headerTtl, 3),
+                service("basic", SimulatorSessionType.BASIC, "", LONG, 2),
+                service("header", SimulatorSessionType.HEADER, "X-User", headerTtl, 3),
                 new Service(
-                    "v6", SessionType.HEADER, "X-User", LONG, List.of(Backend.of("::1", 0))),
+                    "v6",
+                    SimulatorSessionType.HEADER,
+                    "X-User",
+                    LONG,
+                    List.of(Backend.of("::1", 0))),
                 new Service(
                     "redirect",
-                    SessionType.HEADER,
+                    SimulatorSessionType.HEADER,
                     "X-User",
                     LONG,
                     List.of(
@@ -61,7 +65,8 @@ final class Fixture {
     return new Listener("127.0.0.1", 0, List.of(services));
   }
 
-  private static Service service(String name, SessionType type, String id, int ttl, int backends) {
+  private static Service service(
+      String name, SimulatorSessionType type, String id, int ttl, int backends) {
     return new Service(
         name, type, id, ttl, java.util.Collections.nCopies(backends, Backend.of("127.0.0.1", 0)));
   }

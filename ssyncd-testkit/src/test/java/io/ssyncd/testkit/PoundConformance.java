@@ -42,7 +42,7 @@ abstract class PoundConformance {
   /** Empty tables and no connection, as after a restart. */
   @BeforeEach
   void freshWorker() throws IOException {
-    if (pound instanceof StandInPound standIn && pound.alive()) {
+    if (pound instanceof PoundSimulatorProcess standIn && pound.isAlive()) {
       standIn.command("restart-worker");
     } else {
       pound.restart();
@@ -82,32 +82,32 @@ abstract class PoundConformance {
         .until(
             () -> {
               pound.add(0, 3, PoundProcess.key("marker"), 0);
-              return !client.frames(Duration.ofMillis(50)).isEmpty();
+              return !client.readFrames(Duration.ofMillis(50)).isEmpty();
             });
     pound.delete(0, 3, PoundProcess.key("marker"));
     Awaitility.await("the marker is gone")
         .atMost(SOON)
         .until(
             () ->
-                client.frames(1, SOON, QUIET).stream()
+                client.readFrames(1, SOON, QUIET).stream()
                     .anyMatch(f -> f.action() == SyncFrame.DELETE));
     return client;
   }
 
   /** That many frames, and what else comes before it is quiet. */
   static List<SyncFrame> frames(SyncClient client, int expected) throws IOException {
-    return client.frames(expected, SOON, QUIET);
+    return client.readFrames(expected, SOON, QUIET);
   }
 
   /** A dump of that many sessions, and what else comes before it is quiet. */
   static List<SyncFrame> dump(SyncClient client, int expected) throws IOException {
-    return client.dump(FARM, expected, SOON, QUIET);
+    return client.requestDump(FARM, expected, SOON, QUIET);
   }
 
   /** Reads as many bytes as are expected, which must be all. */
-  static void assertSays(SyncClient client, byte[] expected) throws IOException {
+  static void assertReceivesExactly(SyncClient client, byte[] expected) throws IOException {
     assertThat(client.read(expected.length, SOON)).isEqualTo(expected);
-    assertThat(client.frames(QUIET)).isEmpty();
+    assertThat(client.readFrames(QUIET)).isEmpty();
   }
 
   void send(byte[] bytes) throws IOException {
@@ -115,26 +115,26 @@ abstract class PoundConformance {
   }
 
   /** Sends a WRITE and returns what the dump shows, which is one session. */
-  List<SyncFrame> written(byte[] frames) throws IOException {
-    return written(frames, 1);
+  List<SyncFrame> writeAndDump(byte[] frames) throws IOException {
+    return writeAndDump(frames, 1);
   }
 
   /** Sends WRITEs and returns what the dump shows. */
-  List<SyncFrame> written(byte[] frames, int expected) throws IOException {
+  List<SyncFrame> writeAndDump(byte[] frames, int expected) throws IOException {
     SyncClient client = connect();
     client.send(frames);
     return dump(client, expected);
   }
 
-  void assertKills(byte[]... pieces) throws IOException {
+  void assertCrashesPound(byte[]... pieces) throws IOException {
     SyncClient client = connect();
     for (byte[] piece : pieces) {
       // Pound reads one piece before the next one comes.
-      if (!client.sendUnlessEnded(piece, Duration.ofMillis(100))) {
+      if (!client.sendAndCheckOpen(piece, Duration.ofMillis(100))) {
         break;
       }
     }
-    Awaitility.await("death").atMost(SOON).until(() -> !pound.alive());
+    Awaitility.await("death").atMost(SOON).until(() -> !pound.isAlive());
   }
 
   static SyncFrame write(int listener, int service, int backend, String key) {

@@ -11,14 +11,14 @@ import org.junit.jupiter.api.condition.EnabledIf;
 class RealPoundTest {
 
   static boolean available() {
-    return RealPound.unavailable().isEmpty();
+    return RealPound.unavailableReason().isEmpty();
   }
 
   @Nested
-  class Announcements extends AnnouncementsContract {
+  class Announcements extends SessionEventsContract {
     @Override
     PoundProcess start(Path directory) throws IOException {
-      return PoundProcess.real(directory, Fixture.farm());
+      return PoundProcess.startReal(directory, Fixture.farm());
     }
   }
 
@@ -26,15 +26,15 @@ class RealPoundTest {
   class Writes extends WritesContract {
     @Override
     PoundProcess start(Path directory) throws IOException {
-      return PoundProcess.real(directory, Fixture.farm());
+      return PoundProcess.startReal(directory, Fixture.farm());
     }
   }
 
   @Nested
-  class Deaths extends DeathsContract {
+  class Deaths extends CrashesContract {
     @Override
     PoundProcess start(Path directory) throws IOException {
-      return PoundProcess.real(directory, Fixture.farm());
+      return PoundProcess.startReal(directory, Fixture.farm());
     }
   }
 
@@ -42,7 +42,7 @@ class RealPoundTest {
   class Connections extends ConnectionsContract {
     @Override
     PoundProcess start(Path directory) throws IOException {
-      return PoundProcess.real(directory, Fixture.farm());
+      return PoundProcess.startReal(directory, Fixture.farm());
     }
   }
 
@@ -51,7 +51,7 @@ class RealPoundTest {
   class Expiry extends ExpiryContract {
     @Override
     PoundProcess start(Path directory) throws IOException {
-      return PoundProcess.real(directory, Fixture.expiring());
+      return PoundProcess.startReal(directory, Fixture.expiring());
     }
 
     @Override

@@ -14,13 +14,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** What becomes of the WRITEs and other requests that every Pound takes. */
 abstract class WritesContract extends PoundConformance {
   @Test
-  void contentIsTheAddressOfTheBackend() throws IOException {
+  void dumpedContentFieldIsTheBackendAddress() throws IOException {
     List<SyncFrame> dump =
-        written(
+        writeAndDump(
             SyncFrame.concat(
-                write(1, Fixture.IPV6, 0, "six").bytes(),
-                write(1, Fixture.REDIRECTING, 0, "redirect").bytes(),
-                write(1, Fixture.REDIRECTING, 1, "disabled").bytes()),
+                write(1, Fixture.IPV6, 0, "six").encode(),
+                write(1, Fixture.REDIRECTING, 0, "redirect").encode(),
+                write(1, Fixture.REDIRECTING, 1, "disabled").encode()),
             3);
 
     assertThat(dump)
@@ -29,10 +29,10 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void aWriteInTheFormToSendArrives() throws IOException {
-    SyncFrame sent = SyncFrame.parse(Vectors.bytes("32")).get(0);
+  void wellFormedWriteCreatesSession() throws IOException {
+    SyncFrame sent = SyncFrame.parse(ProtocolCaptures.bytes("32")).get(0);
 
-    SyncFrame session = only(written(Vectors.bytes("32")));
+    SyncFrame session = only(writeAndDump(ProtocolCaptures.bytes("32")));
 
     assertThat(session.keyText()).isEqualTo("k1");
     assertThat(session.contentText()).isEqualTo("127.0.0.1");
@@ -42,55 +42,55 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void aKeyOf254BytesIsDumpedAsCaptured() throws IOException {
-    SyncFrame captured = SyncFrame.parse(Vectors.bytes("36")).get(0);
+    SyncFrame captured = SyncFrame.parse(ProtocolCaptures.bytes("36")).get(0);
     SyncFrame sent = SyncFrame.write(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
 
     SyncClient client = connect();
-    client.send(sent.bytes());
+    client.send(sent.encode());
     client.send(SyncFrame.syncRequest(FARM));
 
-    assertSays(client, Vectors.bytes("36"));
+    assertReceivesExactly(client, ProtocolCaptures.bytes("36"));
   }
 
   @Test
-  void writesOfTheOriginalArriveWhereTheirIdsExist() throws IOException {
+  void legacyWritesAreStoredOnlyForExistingBackends() throws IOException {
     // Three frames; the third names backend 2 of a service that has two.
-    assertThat(keys(written(Vectors.bytes("30"), 2)))
+    assertThat(keys(writeAndDump(ProtocolCaptures.bytes("30"), 2)))
         .containsExactlyInAnyOrder("user-session-key-00000000", "user-session-key-00000001");
-    assertThat(pound.alive()).isTrue();
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {24, 40, 56, 248})
-  void aKeyThatFillsItsBlockWithoutNulIsGarbled(int size) throws IOException {
+  void unterminatedKeyThatFillsItsHeapBlockIsCorrupted(int size) throws IOException {
     byte[] text = key("x".repeat(size));
-    SyncFrame session = only(written(write(0, 3, 1, "").withKey(text).bytes()));
+    SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
     assertThat(session.key().length).isGreaterThan(size);
     assertThat(session.keyText()).startsWith("x".repeat(size));
   }
 
   @Test
-  void theCapturedKeyWithoutNulIsGarbled() throws IOException {
-    SyncFrame session = only(written(Vectors.bytes("33")));
+  void capturedUnterminatedKeyIsCorrupted() throws IOException {
+    SyncFrame session = only(writeAndDump(ProtocolCaptures.bytes("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void otherKeysWithoutNulArriveWhole(int size) throws IOException {
+  void unterminatedKeysOfOtherLengthsAreStoredIntact(int size) throws IOException {
     byte[] text = key("y".repeat(size));
 
-    assertThat(only(written(write(0, 3, 1, "").withKey(text).bytes())).key()).isEqualTo(text);
+    assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
   }
 
   @Test
-  void aWriteReplacesWhatIsThere() throws IOException {
+  void writeReplacesExistingSession() throws IOException {
     SyncFrame first = write(0, 3, 0, "k").withLastAccess(1_900_000_000);
     SyncFrame second = write(0, 3, 1, "k").withLastAccess(1_800_000_000);
 
-    SyncFrame session = only(written(SyncFrame.concat(first.bytes(), second.bytes())));
+    SyncFrame session = only(writeAndDump(SyncFrame.concat(first.encode(), second.encode())));
 
     assertThat(session.backend()).isEqualTo(1);
     assertThat(session.lastAccess()).isEqualTo(1_800_000_000);
@@ -100,16 +100,16 @@ abstract class WritesContract extends PoundConformance {
   void lastAccessZeroMeansNow() throws IOException {
     long before = System.currentTimeMillis() / 1000;
 
-    SyncFrame session = only(written(write(0, 3, 0, "k").withLastAccess(0).bytes()));
+    SyncFrame session = only(writeAndDump(write(0, 3, 0, "k").withLastAccess(0).encode()));
 
     assertThat(session.lastAccess()).isBetween(before, System.currentTimeMillis() / 1000);
   }
 
   @Test
-  void onlyTheLow32BitsOfTheLastAccessAreAnnounced() throws IOException {
+  void lastAccessTimeIsTruncatedTo32Bits() throws IOException {
     long late = (1L << 32) + 1_900_000_000L;
 
-    assertThat(only(written(write(0, 3, 0, "k").withLastAccess(late).bytes())).lastAccess())
+    assertThat(only(writeAndDump(write(0, 3, 0, "k").withLastAccess(late).encode())).lastAccess())
         .isEqualTo(1_900_000_000L);
   }
 
@@ -117,60 +117,60 @@ abstract class WritesContract extends PoundConformance {
   void unknownListenersAndBackendsAreOnlyLogged() throws IOException {
     byte[] frames =
         SyncFrame.concat(
-            write(2, 0, 0, "no-listener").bytes(),
-            write(0, 3, 2, "no-backend").bytes(),
-            write(0, 3, 1, "\0hidden").bytes(),
-            write(0, 3, 1, "good").bytes());
+            write(2, 0, 0, "no-listener").encode(),
+            write(0, 3, 2, "no-backend").encode(),
+            write(0, 3, 1, "\0hidden").encode(),
+            write(0, 3, 1, "good").encode());
 
-    assertThat(keys(written(frames))).containsExactly("good");
-    assertThat(pound.alive()).isTrue();
+    assertThat(keys(writeAndDump(frames))).containsExactly("good");
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void negativeIdsAreThePositionZero() throws IOException {
-    SyncFrame session = only(written(write(-1, -7, Integer.MIN_VALUE, "k").bytes()));
+  void negativeIdsAreTreatedAsZero() throws IOException {
+    SyncFrame session = only(writeAndDump(write(-1, -7, Integer.MIN_VALUE, "k").encode()));
 
     assertThat(List.of(session.listener(), session.service(), session.backend()))
         .containsExactly(0, 0, 0);
   }
 
   @Test
-  void theFarmNameAndTheContentOfAWriteAreNotLookedAt() throws IOException {
+  void ignoresFarmNameAndContentOfAWrite() throws IOException {
     SyncFrame frame = SyncFrame.write("another", 0, 3, 1, "k", 1_900_000_000);
 
-    SyncFrame session = only(written(frame.withContent(key("192.0.2.1\0")).bytes()));
+    SyncFrame session = only(writeAndDump(frame.withContent(key("192.0.2.1\0")).encode()));
 
     assertThat(session.farm()).isEqualTo(FARM);
     assertThat(session.contentText()).isEqualTo("127.0.0.1");
   }
 
   @Test
-  void aDisabledBackendTakesWrites() throws IOException {
+  void acceptsWritesForDisabledBackend() throws IOException {
     pound.disable(0, 3, 1, true);
 
-    assertThat(only(written(write(0, 3, 1, "k").bytes())).backend()).isEqualTo(1);
+    assertThat(only(writeAndDump(write(0, 3, 1, "k").encode())).backend()).isEqualTo(1);
   }
 
   @Test
-  void otherActionsOfOursAreIgnored() throws IOException {
+  void ignoresActionsOtherThanWriteAndSyncRequest() throws IOException {
     SyncClient client = connect();
-    client.send(write(0, 3, 1, "kept").bytes());
+    client.send(write(0, 3, 1, "kept").encode());
     for (int action : new int[] {0, 2, 3, 4, 20, 21, 22, 99}) {
-      client.send(write(0, 3, 1, "kept").withAction(action).bytes());
+      client.send(write(0, 3, 1, "kept").withAction(action).encode());
     }
-    client.send(write(0, 3, 1, "new").withAction(SyncFrame.ADD).bytes());
+    client.send(write(0, 3, 1, "new").withAction(SyncFrame.ADD).encode());
 
     assertThat(keys(dump(client, 1))).containsExactly("kept");
-    assertThat(pound.alive()).isTrue();
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void aFrameMayComeInPiecesIfItsLengthIsTrueAndShort() throws IOException {
-    byte[] frame = write(0, 3, 1, "pieces").bytes();
+  void reassemblesSplitFrameWithCorrectShortLength() throws IOException {
+    byte[] frame = write(0, 3, 1, "pieces").encode();
     SyncClient client = connect();
     for (int at = 4; at < frame.length; at += 9) {
       byte[] piece = Arrays.copyOfRange(frame, at == 4 ? 0 : at, Math.min(frame.length, at + 9));
-      client.sendUnlessEnded(piece, Duration.ofMillis(20));
+      client.sendAndCheckOpen(piece, Duration.ofMillis(20));
     }
 
     assertThat(keys(dump(client, 1))).containsExactly("pieces");

@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -34,8 +34,8 @@ class BadInputTest {
   @TempDir static Path dir;
   private static Path tables;
   private static Path oddConfig;
-  private static Cluster cluster;
-  private static Member leader;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
 
   @BeforeAll
   static void start() throws IOException {
@@ -46,18 +46,19 @@ class BadInputTest {
             .members("lb1")
             .farm("f1", Farms.THREE_SERVICES)
             .farm("odd", Farms.ONE_SERVICE)
-            .recent()
-            .line("http.farms.odd.config = \"" + oddConfig + "\"")
-            .line("recent.proc-dir = \"" + tables + "\"")
+            .enableRecent()
+            .addConfigLine("http.farms.odd.config = \"" + oddConfig + "\"")
+            .addConfigLine("recent.proc-dir = \"" + tables + "\"")
             .build();
     leader = cluster.members().get(0);
     Files.copy(leader.poundConfig("odd"), oddConfig);
     leader.pound("f1").start();
     cluster.start();
-    cluster.awaitThat("the node leads", () -> leader.ctl("show", "mode").out().equals("master\n"));
     cluster.awaitThat(
-        "f1 is ingested", () -> Sources.of(leader, "f1").path("ingesting").asBoolean());
-    leader.pound("f1").traffic("client-", SESSIONS);
+        "the node leads", () -> leader.runCtl("show", "mode").out().equals("master\n"));
+    cluster.awaitThat(
+        "f1 is ingested", () -> FarmStatusJson.of(leader, "f1").path("ingesting").asBoolean());
+    leader.pound("f1").generateTraffic("client-", SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
   }
 
@@ -67,74 +68,75 @@ class BadInputTest {
   }
 
   @AfterEach
-  void nothingIsLostAndTheOtherFarmGoesOn() {
-    assertThat(leader.alive()).isTrue();
+  void assertOtherFarmStillReplicates() {
+    assertThat(leader.isAlive()).isTrue();
     String client = "after-" + System.nanoTime();
-    int before = leader.pound("f1").count();
+    int before = leader.pound("f1").sessionCount();
     leader.pound("f1").command("request 0/0 " + client);
     cluster.awaitThat(
         "f1 goes on",
         () ->
             leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt()
                 == leader.pound("f1").sessions().size());
-    assertThat(leader.pound("f1").count()).isEqualTo(before + 1);
+    assertThat(leader.pound("f1").sessionCount()).isEqualTo(before + 1);
   }
 
   @Test
-  void garbageFromAPoundIsCountedAndTheLinkIsMadeAnew() throws IOException {
+  void countsGarbageFromPoundAndReconnects() throws IOException {
     log.info("-Dssyncd.seed={}", SEED);
     byte[] garbage = new byte[5_000];
     new Random(SEED).nextBytes(garbage);
     garbage[0] = 0;
 
-    misbehaves(garbage);
+    assertCountedAsMalformed(garbage);
   }
 
   @Test
-  void aFrameThatBreaksOffAndAnEndAreSurvived() throws IOException {
+  void reconnectsAfterTruncatedFrame() throws IOException {
     byte[] frame = add("odd", "client".getBytes(StandardCharsets.US_ASCII), "10.1.1.1");
     try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
-      pound.greetAndEnd(java.util.Arrays.copyOf(frame, frame.length - 9));
+      pound.sendOnConnectThenClose(java.util.Arrays.copyOf(frame, frame.length - 9));
       cluster.awaitThat("the daemon came back three times", () -> pound.connections() >= 3);
     }
   }
 
   /** It was said every other second, by the writing and by the connecting side. */
   @Test
-  void aPoundThatIsNoneIsSaidOnceAndNotAtEachAttempt() throws IOException {
+  void doesNotLogEveryRetryAgainstABrokenPound() throws IOException {
     long before = linesAbout("http odd could not be written");
     try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
-      pound.greetAndEnd(new byte[0]);
+      pound.sendOnConnectThenClose(new byte[0]);
       cluster.awaitThat("it was tried many times", () -> pound.connections() >= 8);
     }
     assertThat(linesAbout("http odd could not be written") - before).isLessThan(3);
   }
 
   @Test
-  void aFrameWithoutAKeyAndOneOfAnotherFarmAreNobodysSessions() throws IOException {
-    misbehaves(add("odd", new byte[0], "10.1.1.1"));
-    misbehaves(add("other", "client".getBytes(StandardCharsets.US_ASCII), "10.1.1.1"));
+  void rejectsFramesWithEmptyKeyOrWrongFarm() throws IOException {
+    assertCountedAsMalformed(add("odd", new byte[0], "10.1.1.1"));
+    assertCountedAsMalformed(
+        add("other", "client".getBytes(StandardCharsets.US_ASCII), "10.1.1.1"));
     assertThat(leader.status().orElseThrow().path("sessions").path("http").has("other")).isFalse();
   }
 
   @Test
-  void aFrameAsLargeAsFramesGetIsNoHarm() throws IOException {
+  void staysConnectedAfterMaximumSizeFrame() throws IOException {
     byte[] key = "k".repeat(255).getBytes(StandardCharsets.US_ASCII);
     try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
-      pound.greet(add("odd", key, "1".repeat(255)));
+      pound.sendOnConnect(add("odd", key, "1".repeat(255)));
       cluster.awaitThat("the daemon connected", () -> pound.connections() >= 1);
-      pound.say(add("odd", "x".getBytes(StandardCharsets.US_ASCII), "10.1.1.1"));
+      pound.sendToAll(add("odd", "x".getBytes(StandardCharsets.US_ASCII), "10.1.1.1"));
       cluster.awaitThat(
-          "it still listens", () -> Sources.of(leader, "odd").path("connected").asBoolean());
+          "it still listens", () -> FarmStatusJson.of(leader, "odd").path("connected").asBoolean());
     }
   }
 
   @Test
-  void anErrorInAPoundCfgIsNamedWithItsLineAndNothingIsWrittenThere() throws IOException {
+  void poundConfigErrorIsReportedWithLineAndBlocksWrites() throws IOException {
     String good = Files.readString(oddConfig);
     leader.pound("odd").start();
     try {
-      leader.pound("odd").traffic("client-", 5);
+      leader.pound("odd").generateTraffic("client-", 5);
       cluster.awaitSessions("odd", 5);
       Files.writeString(oddConfig, good.replace("ListenHTTP", "# a comment\nListenHTPP"));
       cluster.awaitThat("status names the line", () -> warnings(leader).contains(oddConfig + ":"));
@@ -142,9 +144,9 @@ class BadInputTest {
       leader.pound("odd").start();
       cluster.awaitThat(
           "the new Pound is connected",
-          () -> Sources.of(leader, "odd").path("connected").asBoolean());
+          () -> FarmStatusJson.of(leader, "odd").path("connected").asBoolean());
 
-      Command.Result write = leader.ctl("write", "--force", "http", "odd");
+      ExternalCommand.Result write = leader.runCtl("write", "--force", "http", "odd");
 
       assertThat(write.exit()).isEqualTo(65);
       assertThat(write.out()).isEqualTo("error writing http session data\n");
@@ -158,7 +160,7 @@ class BadInputTest {
   }
 
   @Test
-  void aRowOfNonsenseInAKernelTableIsCountedAndTheOthersAreTaken() throws IOException {
+  void countsMalformedRecentRowsAndIngestsValidOnes() throws IOException {
     Path fresh = tables.resolve("T1");
     Files.writeString(
         fresh,
@@ -175,18 +177,20 @@ class BadInputTest {
         () ->
             leader.status().orElseThrow().path("sessions").path("recent").path("T1").asInt() >= 2);
     cluster.awaitThat(
-        "the bad ones are counted", () -> Sources.of(leader, "*").path("malformed").asLong() >= 2);
-    assertThat(leader.ctl("show", "recent").ok().out()).contains("192.0.2.1", "192.0.2.3");
+        "the bad ones are counted",
+        () -> FarmStatusJson.of(leader, "*").path("malformed").asLong() >= 2);
+    assertThat(leader.runCtl("show", "recent").assertSuccess().out())
+        .contains("192.0.2.1", "192.0.2.3");
   }
 
-  private static void misbehaves(byte[] bytes) throws IOException {
-    long before = Sources.of(leader, "odd").path("malformed").asLong();
+  private static void assertCountedAsMalformed(byte[] bytes) throws IOException {
+    long before = FarmStatusJson.of(leader, "odd").path("malformed").asLong();
     try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
-      pound.greet(bytes);
+      pound.sendOnConnect(bytes);
       cluster.awaitThat("the daemon came back", () -> pound.connections() >= 2);
       cluster.awaitThat(
           "what is malformed is counted",
-          () -> Sources.of(leader, "odd").path("malformed").asLong() > before);
+          () -> FarmStatusJson.of(leader, "odd").path("malformed").asLong() > before);
     }
   }
 
@@ -194,7 +198,7 @@ class BadInputTest {
     return leader.output().lines().filter(line -> line.contains(text)).count();
   }
 
-  private static String warnings(Member member) {
+  private static String warnings(DaemonMember member) {
     StringBuilder texts = new StringBuilder();
     for (JsonNode warning : member.status().orElseThrow().path("warnings")) {
       texts.append(warning.path("text").asText()).append('\n');

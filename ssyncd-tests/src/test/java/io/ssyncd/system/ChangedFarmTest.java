@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Session;
 import io.ssyncd.testkit.BackendServers;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmChange;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.PoundTraffic;
 import io.ssyncd.testkit.RealPound;
@@ -47,7 +47,7 @@ class ChangedFarmTest {
   class StandIn extends Contract {
     @Override
     PoundProcess start(Path directory, Farm farm) throws IOException {
-      return PoundProcess.standIn(directory, farm);
+      return PoundProcess.startSimulator(directory, farm);
     }
   }
 
@@ -55,12 +55,12 @@ class ChangedFarmTest {
   @EnabledIf("available")
   class Real extends Contract {
     static boolean available() {
-      return RealPound.unavailable().isEmpty();
+      return RealPound.unavailableReason().isEmpty();
     }
 
     @Override
     PoundProcess start(Path directory, Farm farm) throws IOException {
-      return PoundProcess.real(directory, farm);
+      return PoundProcess.startReal(directory, farm);
     }
   }
 
@@ -79,40 +79,42 @@ class ChangedFarmTest {
     abstract PoundProcess start(Path directory, Farm farm) throws IOException;
 
     @Test
-    void clientsKeepTheirBackends() throws Exception {
+    void clientsKeepTheirBackendsAfterPoundConfigChanges() throws Exception {
       List<Host> hosts = Host.onLoopback(2);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
-      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2").on(hosts);
+      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
-          Cluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
+          DaemonCluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
         for (Farm.Backend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
-        for (Member member : cluster.members()) {
+        for (DaemonMember member : cluster.members()) {
           Path directory = member.poundSocket(FARM).getParent();
           pounds.put(member.name(), start(directory, farm(member.host(), FarmChange::before)));
         }
-        Member first = cluster.start().awaitLeader();
-        Member second = cluster.followers().get(0);
-        Map<Client, String> had = visit(pound(first));
+        DaemonMember first = cluster.start().awaitLeader();
+        DaemonMember second = cluster.followers().get(0);
+        Map<Client, String> had = sendClientRequests(pound(first));
         cluster.awaitSessions(FARM, had.size());
 
         pound(second).configure(farm(second.host(), FarmChange::before));
-        lead(cluster, second);
-        assertThat(moved(had, second)).as("pound.cfg was touched on the standby").isEmpty();
+        transferLeadershipTo(cluster, second);
+        assertThat(reassignedClients(had, second))
+            .as("pound.cfg was touched on the standby")
+            .isEmpty();
 
-        for (Member member : cluster.members()) {
+        for (DaemonMember member : cluster.members()) {
           pound(member).configure(farm(member.host(), FarmChange::after));
         }
-        pound(first).startAgain();
-        lead(cluster, first);
-        assertThat(moved(had, first)).as("the standby has the changed file").isEmpty();
+        pound(first).restartWithCurrentConfig();
+        transferLeadershipTo(cluster, first);
+        assertThat(reassignedClients(had, first)).as("the standby has the changed file").isEmpty();
 
         pound(first).configure(farm(first.host(), FarmChange::before));
-        pound(first).startAgain();
+        pound(first).restartWithCurrentConfig();
         cluster.awaitThat(
             "the leader's Pound read another file: it is written, or another member leads",
-            () -> moved(had, cluster.awaitLeader()).isEmpty());
+            () -> reassignedClients(had, cluster.awaitLeader()).isEmpty());
       } finally {
         pounds.values().forEach(PoundProcess::close);
       }
@@ -120,34 +122,35 @@ class ChangedFarmTest {
 
     /** A slip on one balancer: who renamed a service there does not take over, but the other. */
     @Test
-    void aBalancerWithARenamedServiceIsPassedOver() throws Exception {
+    void failoverSkipsBalancerWithRenamedService() throws Exception {
       List<Host> hosts = Host.onLoopback(3);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
-      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2", "lb3").on(hosts);
+      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2", "lb3").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
-          Cluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
+          DaemonCluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
         for (Farm.Backend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
-        for (Member member : cluster.members()) {
+        for (DaemonMember member : cluster.members()) {
           Path directory = member.poundSocket(FARM).getParent();
           pounds.put(member.name(), start(directory, farm(member.host(), FarmChange::before)));
         }
-        Member leader = cluster.start().awaitLeader();
-        Member renamed = cluster.followers().get(0);
-        Member other = cluster.followers().get(1);
-        Map<Client, String> had = visit(pound(leader));
+        DaemonMember leader = cluster.start().awaitLeader();
+        DaemonMember renamed = cluster.followers().get(0);
+        DaemonMember other = cluster.followers().get(1);
+        Map<Client, String> had = sendClientRequests(pound(leader));
         cluster.awaitSessions(FARM, had.size());
 
         pound(renamed).configure(withRenamedServices(farm(renamed.host(), FarmChange::before)));
-        pound(renamed).startAgain();
+        pound(renamed).restartWithCurrentConfig();
         cluster.awaitThat(
             "the leader names who is not prepared",
-            () -> leader.ctl("-o", "json", "status").out().contains("member-unprepared"));
+            () -> leader.runCtl("-o", "json", "status").out().contains("member-unprepared"));
 
         leader.kill();
         cluster.awaitThat("the other leads", () -> cluster.awaitLeader() == other);
-        cluster.awaitThat("all clients are where they were", () -> moved(had, other).isEmpty());
+        cluster.awaitThat(
+            "all clients are where they were", () -> reassignedClients(had, other).isEmpty());
       } finally {
         pounds.values().forEach(PoundProcess::close);
       }
@@ -197,17 +200,17 @@ class ChangedFarmTest {
       return all;
     }
 
-    private PoundProcess pound(Member member) {
+    private PoundProcess pound(DaemonMember member) {
       return Objects.requireNonNull(pounds.get(member.name()));
     }
 
-    private static void lead(Cluster cluster, Member member) {
-      cluster.awaitThat("it takes over", () -> member.ctl("switch", "master").exit() == 0);
+    private static void transferLeadershipTo(DaemonCluster cluster, DaemonMember member) {
+      cluster.awaitThat("it takes over", () -> member.runCtl("switch", "master").exit() == 0);
       cluster.awaitThat(member.name() + " leads", () -> cluster.awaitLeader() == member);
     }
 
     /** Clients come to all services, the same also to the global ones; where they got. */
-    private Map<Client, String> visit(PoundProcess pound) throws IOException {
+    private Map<Client, String> sendClientRequests(PoundProcess pound) throws IOException {
       Farm farm = pound.farm();
       for (int i = 0; i < CLIENTS; i++) {
         for (int l = 0; l < farm.listeners().size(); l++) {
@@ -220,16 +223,16 @@ class ChangedFarmTest {
           pound.request(-1, g, key(farm.globals().get(g), i));
         }
       }
-      return reached(pound);
+      return backendsByClient(pound);
     }
 
     private byte[] key(Farm.Service service, int client) {
       return PoundProcess.key(
-          PoundTraffic.key(service.type(), "client" + client, network + (100 + client)));
+          PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
     }
 
     /** The backend of each client that this Pound knows. */
-    private static Map<Client, String> reached(PoundProcess pound) {
+    private static Map<Client, String> backendsByClient(PoundProcess pound) {
       Map<Client, String> all = new HashMap<>();
       try {
         for (Session session : pound.sessions()) {
@@ -239,7 +242,7 @@ class ChangedFarmTest {
           if (key.charAt(0) >= ' ') { // ssyncd's own begin with a control character
             all.put(
                 new Client(listener.port(), service.path(), key),
-                FarmChange.name(service.backends().get(session.backend())));
+                FarmChange.backendName(service.backends().get(session.backend())));
           }
         }
         return all;
@@ -249,13 +252,13 @@ class ChangedFarmTest {
     }
 
     /** Clients who would not get their backend here, though it is there. */
-    private List<String> moved(Map<Client, String> had, Member member) {
-      Map<Client, String> now = reached(pound(member));
+    private List<String> reassignedClients(Map<Client, String> had, DaemonMember member) {
+      Map<Client, String> now = backendsByClient(pound(member));
       List<String> moved = new ArrayList<>();
       had.forEach(
           (client, backend) -> {
             FarmChange change = changes(member.host()).get(client.port() - FIRST_PORT);
-            if (change.keeps(client.path(), backend) && !backend.equals(now.get(client))) {
+            if (change.keepsBackend(client.path(), backend) && !backend.equals(now.get(client))) {
               moved.add(change.name() + ": " + client + " had " + backend + ", " + now.get(client));
             }
           });

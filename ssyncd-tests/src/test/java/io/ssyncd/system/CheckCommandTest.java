@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.testkit.Cluster;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** {@code ssyncd --check} and the start, in a network namespace with a hosts file of its own. */
 @Tag("long")
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 class CheckCommandTest {
   private static final String HOSTS = "10.0.0.1 lb1\n10.0.0.2 lb2\n10.0.0.3 lb3\n";
 
@@ -75,12 +75,13 @@ class CheckCommandTest {
   }
 
   /** Every case is a warning, so the exit code must be 0. */
-  private Command.Result check(String... wrapper) {
+  private ExternalCommand.Result check(String... wrapper) {
     List<String> command = new ArrayList<>(inHost());
     command.addAll(List.of(wrapper));
     command.addAll(
-        List.of(Distribution.built().ssyncd().toString(), "--check", "-c", config.toString()));
-    return Command.run(command).ok();
+        List.of(
+            Distribution.currentBuild().ssyncd().toString(), "--check", "-c", config.toString()));
+    return ExternalCommand.run(command).assertSuccess();
   }
 
   @Test
@@ -90,14 +91,14 @@ class CheckCommandTest {
         .contains("warning: nft.maps names \"inet shop clients4\", which this host lacks")
         .contains("\"inet shop clients6\"");
 
-    Path rules = Distribution.built().home().resolve("deploy/examples/nftables-farm.nft");
+    Path rules = Distribution.currentBuild().home().resolve("deploy/examples/nftables-farm.nft");
     host.run("nft", "-f", rules.toString());
     assertThat(check().err())
         .contains("net.ipv4.ip_forward = 1", "net.ipv6.conf.all.forwarding = 1")
         .doesNotContain("lacks");
 
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
-    Command.Result fixed = check();
+    ExternalCommand.Result fixed = check();
     assertThat(fixed.err().lines()).singleElement().asString().contains("plain text");
     assertThat(fixed.out().lines())
         .containsExactly(
@@ -109,9 +110,9 @@ class CheckCommandTest {
   @Test
   void finishesWithoutPrivilegesWhileTheResolverHangs() {
     // Opening a FIFO blocks until there is a writer, and there never is one.
-    Command.run(List.of("mkfifo", hosts.toString())).ok();
+    ExternalCommand.run(List.of("mkfifo", hosts.toString())).assertSuccess();
 
-    Command.Result result = check("setpriv", "--bounding-set", "-net_admin");
+    ExternalCommand.Result result = check("setpriv", "--bounding-set", "-net_admin");
 
     assertThat(result.err())
         .contains("note: The address of lb1 could not be checked")
@@ -122,7 +123,7 @@ class CheckCommandTest {
   }
 
   @Test
-  void blamesThisHostForDebiansLoopbackLine() throws IOException {
+  void warnsWhenOwnHostNameResolvesToLoopback() throws IOException {
     Files.writeString(hosts, "127.0.1.1 lb1\n10.0.0.2 lb2\n");
     String loopback = "Member lb1 has the loopback address 127.0.1.1:7777 (lb1)";
     String unresolved = "The host name lb3 of member lb3 does not resolve";
@@ -132,7 +133,7 @@ class CheckCommandTest {
         DaemonProcess.start(inHost(), config, Map.of(), dir.resolve("log"))) {
       String status =
           await()
-              .atMost(Cluster.PATIENCE)
+              .atMost(DaemonCluster.TIMEOUT)
               .pollInterval(Duration.ofMillis(500))
               .until(this::status, text -> text.contains("! bound-to-loopback"));
 
@@ -144,9 +145,9 @@ class CheckCommandTest {
   }
 
   private String status() {
-    String tool = Distribution.built().ssyncdctl().toString();
+    String tool = Distribution.currentBuild().ssyncdctl().toString();
     List<String> command =
         List.of(tool, "--socket", dir.resolve("ssyncd.sock").toString(), "status");
-    return Command.run(command).out().replaceAll("\\s+", " ");
+    return ExternalCommand.run(command).out().replaceAll("\\s+", " ");
   }
 }

@@ -27,18 +27,18 @@ class ClassArchiveTest {
   @BeforeEach
   void install() throws Exception {
     home = dir.resolve("installed");
-    run(List.of("cp", "-r", Distribution.built().home().toString(), home.toString()), 0);
+    run(List.of("cp", "-r", Distribution.currentBuild().home().toString(), home.toString()), 0);
   }
 
   @Test
-  void theFirstOneWhoMayWriteMakesThemOfItsOwnJava() throws Exception {
+  void firstRunCreatesCdsArchivesForInstalledJvm() throws Exception {
     assertThat(archives()).as("those of the build came along, and are of its place").hasSize(2);
     run(List.of("rm", "-r", home.resolve("lib/cds").toString()), 0);
-    answersAsEver();
+    assertProgramsPrintVersion();
     // In the background, at the lowest priority.
     await().atMost(Duration.ofMinutes(5)).until(() -> archives().size() == 2 && !isMaking());
-    assertThat(askedOf("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
-    assertThat(askedOf("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
+    assertThat(classLoadLogLine("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
+    assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
   }
 
   private boolean isMaking() throws IOException {
@@ -49,7 +49,7 @@ class ClassArchiveTest {
 
   /** With JDK 25 it crashed where the head of the archive was damaged. */
   @Test
-  void withoutAnArchiveOrWithADamagedOneItAnswersAsEver() throws Exception {
+  void programsRunWithMissingOrCorruptCdsArchive() throws Exception {
     run(List.of("sh", home.resolve("lib/archive.sh").toString()), 0);
     for (double at : new double[] {0.00001, 0.5}) {
       for (Path archive : archives()) {
@@ -57,26 +57,26 @@ class ClassArchiveTest {
         bytes[(int) (bytes.length * at)] ^= 0x5a;
         Files.write(archive, bytes);
       }
-      answersAsEver();
+      assertProgramsPrintVersion();
     }
     for (Path archive : archives()) {
       Files.write(archive, new byte[10]);
     }
-    answersAsEver();
+    assertProgramsPrintVersion();
     for (Path archive : archives()) {
       Files.delete(archive);
     }
-    answersAsEver();
+    assertProgramsPrintVersion();
   }
 
-  private void answersAsEver() throws Exception {
+  private void assertProgramsPrintVersion() throws Exception {
     for (String program : List.of("ssyncdctl", "ssyncd")) {
       assertThat(finish(builder(program), 0)).as(program).matches("ssyncd \\d\\S+\n");
     }
   }
 
   /** What the JVM says of where it took a class from. */
-  private String askedOf(String program, String type) throws Exception {
+  private String classLoadLogLine(String program, String type) throws Exception {
     Path log = dir.resolve("classes");
     ProcessBuilder builder = builder(program);
     String options = program.toUpperCase(Locale.ROOT) + "_JAVA_OPTS";

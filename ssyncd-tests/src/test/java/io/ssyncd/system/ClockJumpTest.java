@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.AcknowledgedSessions;
-import io.ssyncd.testkit.Clients;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SteadyClientTraffic;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -35,26 +35,26 @@ class ClockJumpTest {
   private static final int SOME = 50;
 
   @TempDir Path dir;
-  private Cluster cluster;
-  private Clients clients;
-  private Member leader;
-  private Member follower;
-  private final Map<Member, Duration> offsets = new HashMap<>();
+  private DaemonCluster cluster;
+  private SteadyClientTraffic clients;
+  private DaemonMember leader;
+  private DaemonMember follower;
+  private final Map<DaemonMember, Duration> offsets = new HashMap<>();
   private final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
 
   @BeforeEach
   void start() {
-    String problem = Cluster.noMovableClocks().orElse("");
+    String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that jump: " + problem);
     cluster = ClusterSpec.in(dir).movableClocks().farm("f1", FIVE_MINUTES).build();
 
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);
     acknowledged.watch(cluster);
-    leader.pound("f1").traffic("earlier-", EARLIER);
+    leader.pound("f1").generateTraffic("earlier-", EARLIER);
     cluster.awaitSessions("f1", EARLIER);
-    clients = new Clients(cluster, "f1", CLIENTS_PER_SECOND);
-    clients.come();
+    clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
+    clients.start();
     awaitMore();
   }
 
@@ -67,35 +67,35 @@ class ClockJumpTest {
   }
 
   private void awaitMore() {
-    long before = acknowledged.count(clients.at(leader));
+    long before = acknowledged.count(clients.keyPrefix(leader));
     cluster.awaitThat(
         "more clients of " + leader.name() + " acknowledged",
-        () -> acknowledged.count(clients.at(leader)) >= before + SOME);
+        () -> acknowledged.count(clients.keyPrefix(leader)) >= before + SOME);
   }
 
   /** Its clock is off by so much from here on, and was right or off before. */
-  private void set(Member member, Duration off) {
-    cluster.clockJumps(member, off.minus(offsets.getOrDefault(member, Duration.ZERO)));
+  private void setClockOffset(DaemonMember member, Duration off) {
+    cluster.shiftClock(member, off.minus(offsets.getOrDefault(member, Duration.ZERO)));
     offsets.put(member, off);
   }
 
-  private static long term(Member member) {
+  private static long term(DaemonMember member) {
     return member.status().orElseThrow().path("term").asLong();
   }
 
   /** Waits until a member shows how far another's clock is off, and warns of it. */
-  private void awaitOffset(Member shownBy, Member of, Duration offset) {
+  private void awaitOffset(DaemonMember shownBy, DaemonMember of, Duration offset) {
     cluster.awaitThat(
         shownBy.name() + " sees the clock of " + of.name() + " " + offset + " ahead",
         () ->
             shownBy
                 .status()
                 .filter(s -> Math.abs(offsetMs(s, of) - offset.toMillis()) < 1000)
-                .filter(s -> offset.isZero() != shownBy.warns("clock-offset"))
+                .filter(s -> offset.isZero() != shownBy.hasWarning("clock-offset"))
                 .isPresent());
   }
 
-  private static double offsetMs(JsonNode status, Member of) {
+  private static double offsetMs(JsonNode status, DaemonMember of) {
     for (JsonNode member : status.path("members")) {
       if (member.path("name").asText().equals(of.name())) {
         return member.path("clockOffsetMs").asDouble(Double.NaN);
@@ -105,41 +105,41 @@ class ClockJumpTest {
   }
 
   @Test
-  void aLeaderAnHourAheadLosesNothingAndIsShownToBeOff() {
+  void leaderClockJumpLosesNoSessionsAndIsReported() {
     long term = term(leader);
-    set(leader, HOUR);
+    setClockOffset(leader, HOUR);
     awaitMore();
     awaitOffset(follower, leader, HOUR);
-    set(leader, Duration.ZERO);
+    setClockOffset(leader, Duration.ZERO);
     awaitMore();
     assertThat(term(leader)).isEqualTo(term);
-    assertThat(Healed.check(cluster, acknowledged, clients)).isSameAs(leader);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
   }
 
   @Test
-  void nobodyIsElectedAndNothingIsLostWhoseverClockIsSet() {
+  void clockJumpOnAnyMemberCausesNoElectionOrSessionLoss() {
     long term = term(leader);
-    for (Member member : List.of(leader, follower)) {
-      Member other = member == leader ? follower : leader;
+    for (DaemonMember member : List.of(leader, follower)) {
+      DaemonMember other = member == leader ? follower : leader;
       for (Duration off : List.of(HOUR, HOUR.negated(), Duration.ZERO)) {
-        set(member, off);
+        setClockOffset(member, off);
         awaitMore();
         awaitOffset(other, member, off);
       }
     }
     assertThat(term(leader)).isEqualTo(term);
-    assertThat(Healed.check(cluster, acknowledged, clients)).isSameAs(leader);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
   }
 
   @Test
-  void aMemberAnHourAheadKeepsItsPoundFilledAndLosesNoSession() {
-    set(leader, HOUR);
+  void memberWithClockOneHourAheadKeepsItsPoundSessions() {
+    setClockOffset(leader, HOUR);
     awaitMore();
-    for (Member member : List.of(leader, follower)) {
+    for (DaemonMember member : List.of(leader, follower)) {
       // Only one clock is wrong at a time.
-      set(member == leader ? follower : leader, Duration.ZERO);
+      setClockOffset(member == leader ? follower : leader, Duration.ZERO);
       awaitOffset(leader, follower, member == leader ? HOUR.negated() : Duration.ZERO);
-      set(member, HOUR);
+      setClockOffset(member, HOUR);
       // The real Pound sweeps within its Alive interval.
       cluster.awaitThat(
           "the sessions in the Pound of " + member.name() + " survive its sweep",
@@ -148,11 +148,11 @@ class ClockJumpTest {
             return member.pound("f1").sessions().size() >= EARLIER + SOME;
           });
     }
-    set(follower, Duration.ZERO);
+    setClockOffset(follower, Duration.ZERO);
 
-    assertThat(Healed.check(cluster, acknowledged, clients)).isSameAs(leader);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
     leader.losePower();
-    Member heir = cluster.awaitLeader();
-    assertThat(heir.pound("f1").count()).isGreaterThanOrEqualTo(acknowledged.count());
+    DaemonMember heir = cluster.awaitLeader();
+    assertThat(heir.pound("f1").sessionCount()).isGreaterThanOrEqualTo(acknowledged.count());
   }
 }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,14 +27,14 @@ class ContractTest {
   private static final int SESSIONS = 60;
 
   @TempDir static Path dir;
-  private static Cluster cluster;
-  private static Member leader;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).writtenOnPromotion().farm("f1", Farms.THREE_SERVICES).build();
+    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.THREE_SERVICES).build();
     leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic("client-", SESSIONS);
+    leader.pound("f1").generateTraffic("client-", SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
   }
 
@@ -44,9 +44,9 @@ class ContractTest {
   }
 
   @Test
-  void statusOfTheLeader() throws IOException {
-    cluster.awaitThat("healthy", () -> leader.ctl("status").exit() == 0);
-    JsonNode status = json(leader.ctl("status", "-o", "json").ok());
+  void leaderStatusJsonHasAllVersion1Fields() throws IOException {
+    cluster.awaitThat("healthy", () -> leader.runCtl("status").exit() == 0);
+    JsonNode status = json(leader.runCtl("status", "-o", "json").assertSuccess());
 
     assertThat(status.path("version").isInt()).isTrue();
     assertThat(status.path("version").asInt()).isEqualTo(1);
@@ -89,7 +89,7 @@ class ContractTest {
     assertThat(status.path("members").findValuesAsText("name"))
         .containsExactly("lb1", "lb2", "lb3");
     for (JsonNode member : status.path("members")) {
-      Member expected = cluster.member(member.path("name").asText());
+      DaemonMember expected = cluster.member(member.path("name").asText());
       assertThat(member.path("address").asText()).isEqualTo(expected.host().address() + ":7777");
       assertThat(member.path("role").asText())
           .isEqualTo(expected == leader ? "leader" : "follower");
@@ -105,15 +105,15 @@ class ContractTest {
 
   /** By which keepalived, too, knows whether it runs. */
   @Test
-  void aDaemonIsKnownByItsName() throws IOException {
+  void daemonProcessIsNamedSsyncd() throws IOException {
     Path comm = Path.of("/proc", Long.toString(leader.daemon().pid()), "comm");
     assertThat(Files.readString(comm)).isEqualTo("ssyncd\n");
   }
 
   @Test
-  void statusOfAFollower() throws IOException {
-    Member follower = cluster.followers().get(0);
-    JsonNode status = json(follower.ctl("-o", "json", "status").ok());
+  void followerStatusJsonNamesRoleAndLeader() throws IOException {
+    DaemonMember follower = cluster.followers().get(0);
+    JsonNode status = json(follower.runCtl("-o", "json", "status").assertSuccess());
 
     assertThat(status.path("role").asText()).isEqualTo("follower");
     assertThat(status.path("state").asText()).isEqualTo("FOLLOWER");
@@ -122,12 +122,13 @@ class ContractTest {
   }
 
   @Test
-  void writeOfAFollower() throws IOException {
-    Member follower = cluster.followers().get(1);
+  void writeOnFollowerReportsAllVersion1Fields() throws IOException {
+    DaemonMember follower = cluster.followers().get(1);
 
-    JsonNode dry = json(follower.ctl("write", "--dry-run", "http", "-o", "json").ok());
-    JsonNode first = json(follower.ctl("write", "http", "-o", "json").ok());
-    JsonNode again = json(follower.ctl("write", "http", "f1", "-o", "json").ok());
+    JsonNode dry =
+        json(follower.runCtl("write", "--dry-run", "http", "-o", "json").assertSuccess());
+    JsonNode first = json(follower.runCtl("write", "http", "-o", "json").assertSuccess());
+    JsonNode again = json(follower.runCtl("write", "http", "f1", "-o", "json").assertSuccess());
 
     assertThat(dry.path("dryRun").asBoolean()).isTrue();
     assertThat(scope(dry).path("applied").asInt()).isEqualTo(SESSIONS);
@@ -154,23 +155,24 @@ class ContractTest {
   }
 
   @Test
-  void writeIntoThePoundThatTheLeaderIngestsFromIsRefused() throws IOException {
-    Command.Result refused = leader.ctl("-o", "json", "write", "http");
+  void writeOnIngestingLeaderRequiresForce() throws IOException {
+    ExternalCommand.Result refused = leader.runCtl("-o", "json", "write", "http");
 
     assertThat(refused.exit()).isEqualTo(75);
     assertThat(refused.out()).contains("--force");
     assertThat(JSON.readTree(refused.out()).path("result").asText()).isEqualTo("refused");
-    Command.Result text = leader.ctl("write", "http");
+    ExternalCommand.Result text = leader.runCtl("write", "http");
     assertThat(text.exit()).isEqualTo(75);
     assertThat(text.err()).startsWith("refused: log index ").contains("http f1: ", "--force");
-    assertThat(leader.ctl("write", "--force", "http").ok().out())
+    assertThat(leader.runCtl("write", "--force", "http").assertSuccess().out())
         .isEqualTo("http session data written correclty\n");
   }
 
   @Test
-  void countAndShowHaveTheOldTexts() {
-    assertThat(leader.ctl("count", "http").ok().out()).isEqualTo("farm:  f1\n20\n20\n20\n\n");
-    assertThat(leader.ctl("show", "http").ok().out())
+  void countAndShowPrintLegacyOutput() {
+    assertThat(leader.runCtl("count", "http").assertSuccess().out())
+        .isEqualTo("farm:  f1\n20\n20\n20\n\n");
+    assertThat(leader.runCtl("show", "http").assertSuccess().out())
         .startsWith("farm:  f1\n\thttp Listener: 0\n \t\tService: 0\n\t\t\tSession: ")
         .contains(" ] >> 10.1.1.");
   }
@@ -180,7 +182,7 @@ class ContractTest {
     return report.path("scopes").path(0);
   }
 
-  private static JsonNode json(Command.Result answer) throws IOException {
+  private static JsonNode json(ExternalCommand.Result answer) throws IOException {
     assertThat(answer.out()).endsWith("}\n").hasLineCount(1);
     return JSON.readTree(answer.out());
   }

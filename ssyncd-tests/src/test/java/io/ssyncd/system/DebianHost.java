@@ -1,6 +1,6 @@
 package io.ssyncd.system;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  */
 final class DebianHost implements AutoCloseable {
   /** The longest that one command takes, on a busy machine too. */
-  static final Duration MOST = Duration.ofMinutes(10);
+  static final Duration COMMAND_TIMEOUT = Duration.ofMinutes(10);
 
   /** Its first process buries whoever ends; one that nobody closed ends by itself. */
   private static final String BEGIN =
@@ -79,7 +79,7 @@ final class DebianHost implements AutoCloseable {
 
   /** A bare Debian, and systemd, which a host has that boots: the lowest layer of all. */
   static Path bare(Path root) throws IOException {
-    Command.run(
+    ExternalCommand.run(
             root.getParent(),
             List.of(
                 "mmdebstrap",
@@ -88,12 +88,12 @@ final class DebianHost implements AutoCloseable {
                 "--skip=cleanup/apt/lists",
                 "bookworm",
                 root.toString()),
-            MOST)
-        .ok();
+            COMMAND_TIMEOUT)
+        .assertSuccess();
     // Packages come in the way in which they come to this machine.
     String acquire =
-        Command.run(List.of("apt-config", "dump", "Acquire"))
-            .ok()
+        ExternalCommand.run(List.of("apt-config", "dump", "Acquire"))
+            .assertSuccess()
             .out()
             .lines()
             .filter(line -> !line.startsWith("Acquire::IndexTargets"))
@@ -101,7 +101,8 @@ final class DebianHost implements AutoCloseable {
     Files.writeString(root.resolve("etc/apt/apt.conf.d/90test"), ANSWERS + acquire + "\n");
     Path systemctl = root.resolve("usr/bin/systemctl");
     Files.move(systemctl, systemctl.resolveSibling("systemctl.real"));
-    Command.run(List.of("cp", "src/test/resources/debian/systemctl", systemctl.toString())).ok();
+    ExternalCommand.run(List.of("cp", "src/test/resources/debian/systemctl", systemctl.toString()))
+        .assertSuccess();
     Files.createDirectories(root.resolve("run/systemd/system"));
     return root;
   }
@@ -122,8 +123,8 @@ final class DebianHost implements AutoCloseable {
   }
 
   /** Gives a command, as root does in his home directory. */
-  Command.Result run(String command) {
-    return Command.run(Path.of("."), inside("cd; " + command), MOST);
+  ExternalCommand.Result run(String command) {
+    return ExternalCommand.run(Path.of("."), inside("cd; " + command), COMMAND_TIMEOUT);
   }
 
   /** Starts something that is talked to; what it complains of is in a file of root's. */

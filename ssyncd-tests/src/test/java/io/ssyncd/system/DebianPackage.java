@@ -1,7 +1,7 @@
 package io.ssyncd.system;
 
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -18,7 +18,7 @@ import java.util.zip.GZIPInputStream;
  */
 record DebianPackage(Path file) {
   static DebianPackage built(String name) throws IOException {
-    Path target = Distribution.built().home().getParent();
+    Path target = Distribution.currentBuild().home().getParent();
     try (Stream<Path> files = Files.list(target)) {
       return files
           .filter(file -> file.getFileName().toString().matches(name + "_.*_all\\.deb"))
@@ -31,7 +31,9 @@ record DebianPackage(Path file) {
 
   /** A file of its control part. */
   String control(String name) {
-    return Command.run(List.of("dpkg-deb", "-I", file.toString(), name)).ok().out();
+    return ExternalCommand.run(List.of("dpkg-deb", "-I", file.toString(), name))
+        .assertSuccess()
+        .out();
   }
 
   /** The tree that it was made of: faster to read. */
@@ -50,7 +52,11 @@ record DebianPackage(Path file) {
 
   /** What it installs, a line each, as {@code tar -tv} has them. */
   List<String> files() {
-    return Command.run(List.of("dpkg-deb", "-c", file.toString())).ok().out().lines().toList();
+    return ExternalCommand.run(List.of("dpkg-deb", "-c", file.toString()))
+        .assertSuccess()
+        .out()
+        .lines()
+        .toList();
   }
 
   /**
@@ -68,7 +74,9 @@ record DebianPackage(Path file) {
         for jar in usr/share/ssyncd/lib/ssyncd-*.jar; do mv "$jar" "${jar%.jar}+1.jar"; done
         dpkg-deb --root-owner-group -Znone -b . "$1"
         """;
-    Command.run(List.of("sh", "-c", script, file.toAbsolutePath().toString(), to.toString())).ok();
+    ExternalCommand.run(
+            List.of("sh", "-c", script, file.toAbsolutePath().toString(), to.toString()))
+        .assertSuccess();
     return new DebianPackage(to);
   }
 }

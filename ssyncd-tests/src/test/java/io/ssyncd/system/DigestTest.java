@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -24,17 +24,17 @@ class DigestTest {
 
   @Tag("long")
   @Test
-  void membersAreComparedAtOneIndexAndWhoIsAwayIsNamed() throws IOException {
-    try (Cluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", 100);
+  void comparesDigestsAtOneIndexAndReportsUnreachableMembers() throws IOException {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", 100);
       cluster.awaitSessions("f1", 100);
-      Member follower = cluster.followers().get(0);
-      Member other = cluster.followers().get(1);
+      DaemonMember follower = cluster.followers().get(0);
+      DaemonMember other = cluster.followers().get(1);
 
-      Command.Result text = follower.ctl("digest").ok();
+      ExternalCommand.Result text = follower.runCtl("digest").assertSuccess();
       assertThat(text.out()).contains("lb1").contains("lb2").contains("lb3").contains("http");
-      JsonNode report = JSON.readTree(leader.ctl("-o", "json", "digest").ok().out());
+      JsonNode report = JSON.readTree(leader.runCtl("-o", "json", "digest").assertSuccess().out());
       assertThat(report.path("version").asInt()).isEqualTo(1);
       assertThat(report.path("result").asText()).isEqualTo("equal");
       assertThat(report.path("members")).hasSize(3);
@@ -44,14 +44,14 @@ class DigestTest {
       // A member that was killed and comes back compares itself again.
       other.kill();
       cluster.awaitThat(
-          "the dead one is named", () -> follower.ctl("digest").out().contains("unreachable"));
-      assertThat(follower.ctl("digest").exit()).isEqualTo(75);
+          "the dead one is named", () -> follower.runCtl("digest").out().contains("unreachable"));
+      assertThat(follower.runCtl("digest").exit()).isEqualTo(75);
       other.start();
-      cluster.awaitThat("all are equal again", () -> follower.ctl("digest").exit() == 0);
+      cluster.awaitThat("all are equal again", () -> follower.runCtl("digest").exit() == 0);
 
       other.kill();
       leader.kill();
-      assertThat(follower.ctl("digest").exit()).isEqualTo(75);
+      assertThat(follower.runCtl("digest").exit()).isEqualTo(75);
     }
   }
 }

@@ -45,16 +45,16 @@ final class FakePound implements AutoCloseable {
   }
 
   /** Says this to whoever connects from now on, and then nothing more. */
-  void greet(byte[] bytes) throws IOException {
-    greet(bytes, false);
+  void sendOnConnect(byte[] bytes) throws IOException {
+    sendOnConnect(bytes, false);
   }
 
   /** Says this to whoever connects from now on, and ends the stream. */
-  void greetAndEnd(byte[] bytes) throws IOException {
-    greet(bytes, true);
+  void sendOnConnectThenClose(byte[] bytes) throws IOException {
+    sendOnConnect(bytes, true);
   }
 
-  private void greet(byte[] bytes, boolean ends) throws IOException {
+  private void sendOnConnect(byte[] bytes, boolean ends) throws IOException {
     greeting = new Greeting(bytes, ends);
     hangUp();
   }
@@ -68,7 +68,7 @@ final class FakePound implements AutoCloseable {
   }
 
   /** To all that are connected. */
-  void say(byte[] bytes) throws IOException {
+  void sendToAll(byte[] bytes) throws IOException {
     for (SocketChannel channel : open) {
       if (channel.isOpen()) {
         channel.write(ByteBuffer.wrap(bytes));

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
@@ -41,9 +41,9 @@ class FarBehindTest {
 
   @TempDir Path dir;
   private final SplittableRandom random = new SplittableRandom(SEED);
-  private Cluster cluster;
-  private Member leader;
-  private Member away;
+  private DaemonCluster cluster;
+  private DaemonMember leader;
+  private DaemonMember away;
   private int held;
 
   @BeforeEach
@@ -51,17 +51,17 @@ class FarBehindTest {
     log.info("seed {}", SEED);
     cluster =
         ClusterSpec.in(dir)
-            .line("cluster.durability = fsync")
+            .addConfigLine("cluster.durability = fsync")
             .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
             .farm("f1", Farms.LASTING)
             .build();
     leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic("before-", BEFORE);
+    leader.pound("f1").generateTraffic("before-", BEFORE);
     cluster.awaitSessions("f1", BEFORE);
     held = BEFORE;
     away = cluster.followers().get(0);
     away.kill();
-    cluster.awaitThat("the log of the others begins later", this::theOthersLogsBeginLater);
+    cluster.awaitThat("the log of the others begins later", this::addTrafficAndCheckLogsCompacted);
     assertThat(snapshot(away)).as("what it has, it had before").isEmpty();
   }
 
@@ -71,28 +71,28 @@ class FarBehindTest {
   }
 
   /** Asked for again and again, it makes traffic until so it is. */
-  private boolean theOthersLogsBeginLater() {
-    leader.pound("f1").traffic("upto-" + held + "-", AT_ONCE);
+  private boolean addTrafficAndCheckLogsCompacted() {
+    leader.pound("f1").generateTraffic("upto-" + held + "-", AT_ONCE);
     held += AT_ONCE;
     cluster.awaitSessions("f1", held);
     return cluster.running().stream()
         .allMatch(one -> snapshot(one).isPresent() && !Files.exists(file(one, "ssyncd-1.log")));
   }
 
-  private static Path file(Member member, String name) {
-    try (var files = Files.walk(member.data())) {
+  private static Path file(DaemonMember member, String name) {
+    try (var files = Files.walk(member.dataDirectory())) {
       return files
           .filter(file -> file.getFileName().toString().equals(name))
           .findFirst()
-          .orElse(member.data().resolve(name));
+          .orElse(member.dataDirectory().resolve(name));
     } catch (IOException | UncheckedIOException e) {
       // Files come and go meanwhile.
-      return member.data().resolve(name);
+      return member.dataDirectory().resolve(name);
     }
   }
 
   /** The index of the newest snapshot among a member's files, whole or not. */
-  private static OptionalLong snapshot(Member member) {
+  private static OptionalLong snapshot(DaemonMember member) {
     Path log = file(member, "ssyncd.meta").getParent();
     long newest = 0;
     try (DirectoryStream<Path> files = Files.newDirectoryStream(log, "ssyncd-*.snapshot")) {
@@ -108,47 +108,47 @@ class FarBehindTest {
     return newest == 0 ? OptionalLong.empty() : OptionalLong.of(newest);
   }
 
-  private void isFilled() {
+  private void assertCaughtUpFromSnapshot() {
     cluster.awaitSessions("f1", held);
-    assertThat(leader.ctl("digest").exit()).isZero();
+    assertThat(leader.runCtl("digest").exit()).isZero();
     assertThat(snapshot(away)).as("it was sent a snapshot").isPresent();
-    leader.pound("f1").traffic("after-" + held + "-", 100);
+    leader.pound("f1").generateTraffic("after-" + held + "-", 100);
     held += 100;
     cluster.awaitSessions("f1", held);
   }
 
   @Test
-  void itFillsItselfFromASnapshotAndEndsEqual() {
+  void laggingMemberCatchesUpFromSnapshot() {
     away.start();
-    isFilled();
+    assertCaughtUpFromSnapshot();
   }
 
   @Test
   @Tag("share-7")
-  void itIsKilledWhileASnapshotIsInstalledAndStartsEachTime() {
+  void memberRecoversAfterKillDuringSnapshotInstall() {
     for (int kill = 1; kill <= KILLS; kill++) {
       awaitSnapshotSince(System.currentTimeMillis());
       spin(random.nextInt(8));
       away.kill();
       log.info("killed {} with the snapshot at {}", away.name(), snapshot(away));
       away.start();
-      isFilled();
+      assertCaughtUpFromSnapshot();
       // And once more from the beginning.
       away.kill();
-      away.wipe();
+      away.deleteDataDirectory();
     }
   }
 
   @Test
   @Tag("share-7")
-  void theLeaderIsKilledWhileItSendsASnapshot() {
+  void memberCatchesUpAfterLeaderIsKilledWhileSendingSnapshot() {
     awaitSnapshotSince(System.currentTimeMillis());
     leader.kill();
-    Member heir = cluster.awaitLeader();
+    DaemonMember heir = cluster.awaitLeader();
     leader.start();
     leader = heir;
     cluster.awaitSessions("f1", held);
-    isFilled();
+    assertCaughtUpFromSnapshot();
   }
 
   /** Starts it and waits until bytes of a snapshot are written; a part from before is dropped. */
@@ -158,7 +158,7 @@ class FarBehindTest {
   }
 
   private boolean growsSince(long beganMs) {
-    try (Stream<Path> files = Files.walk(away.data())) {
+    try (Stream<Path> files = Files.walk(away.dataDirectory())) {
       return files
           .filter(file -> file.getFileName().toString().contains(".snapshot"))
           .anyMatch(file -> file.toFile().lastModified() >= beganMs);

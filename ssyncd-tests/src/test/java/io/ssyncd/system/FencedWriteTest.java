@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -41,7 +41,7 @@ class FencedWriteTest {
 
   @TempDir Path dir;
   private BalancerNetwork network;
-  private Cluster cluster;
+  private DaemonCluster cluster;
 
   @AfterEach
   void stop() throws Exception {
@@ -58,17 +58,17 @@ class FencedWriteTest {
    * write waits until somebody opens its other end: that is its middle.
    */
   @Test
-  void itWritesNothingMoreIntoItsKernelAndTheSuccessorsTablesAreComplete() throws Exception {
+  void deposedLeaderStopsKernelWritesAndSuccessorHasAllEntries() throws Exception {
     startWithKernelTables();
-    Member old = cluster.followers().get(0);
+    DaemonMember old = cluster.followers().get(0);
     Path pipe = old.directory().resolve("tables").resolve("M");
-    Command.run(List.of("mkfifo", pipe.toString())).ok();
+    ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
 
-    old.ctl("switch", "master").ok();
+    old.runCtl("switch", "master").assertSuccess();
     cluster.awaitThat("the first table is written", () -> rows(old, "A") == ENTRIES);
     assertThat(state(old)).isEqualTo("WRITING");
     old.suspend();
-    Member heir = cluster.awaitLeader();
+    DaemonMember heir = cluster.awaitLeader();
     assertThat(heir).isNotSameAs(old);
     assertThat(rows(heir, "A")).isEqualTo(ENTRIES);
     assertThat(rows(heir, "Z")).isEqualTo(ENTRIES);
@@ -88,34 +88,36 @@ class FencedWriteTest {
             "the write was interrupted (at table [MZ], after [12] of 3 tables|after 0 of 80 entries"
                 + " of table Z)");
 
-    JsonNode report = JSON.readTree(old.ctl("-o", "json", "write", "recent").ok().out());
+    JsonNode report =
+        JSON.readTree(old.runCtl("-o", "json", "write", "recent").assertSuccess().out());
     assertThat(report.path("result").asText()).isEqualTo("ok");
     assertThat(rows(old, "Z")).isEqualTo(ENTRIES);
     cluster.awaitCount("recent", "Z", ENTRIES);
   }
 
   private void startWithKernelTables() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
-      balancer.recentTable("A", false);
-      balancer.recentTable("Z", false);
+      balancer.createRecentTable("A", false);
+      balancer.createRecentTable("Z", false);
     }
-    ClusterSpec spec = ClusterSpec.in(dir).writtenOnPromotion().on(network.hosts()).recent();
+    ClusterSpec spec =
+        ClusterSpec.in(dir).disableStandbySync().onHosts(network.hosts()).enableRecent();
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve(name).resolve("tables"));
       for (String table : List.of("A", "Z")) {
         // /proc/net is the namespace of whoever looks.
         Files.createSymbolicLink(tables.resolve(table), Path.of("/proc/net/xt_recent", table));
       }
-      spec.lineOf(name, "recent.proc-dir = \"" + tables + "\"");
+      spec.addMemberConfigLine(name, "recent.proc-dir = \"" + tables + "\"");
     }
     cluster = spec.build();
-    Member leader = cluster.start().awaitLeader();
+    DaemonMember leader = cluster.start().awaitLeader();
     for (String table : List.of("A", "Z")) {
       for (int i = 1; i <= ENTRIES; i++) {
         Files.writeString(
-            network.of(leader).recentTables().resolve(table), "+203.0.113." + i + "\n");
+            network.of(leader).recentTablesDirectory().resolve(table), "+203.0.113." + i + "\n");
       }
     }
     cluster.awaitCount("recent", "A", ENTRIES);
@@ -124,19 +126,19 @@ class FencedWriteTest {
 
   /** A Pound that stops to take sessions at a given one. */
   @Test
-  void itWritesNothingMoreIntoItsPoundAndTheSuccessorsHasThemAll() throws Exception {
-    cluster = ClusterSpec.in(dir).writtenOnPromotion().farm("f1", Farms.LASTING).build();
-    Member leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic(CLIENT, SESSIONS);
+  void deposedLeaderStopsPoundWritesAndSuccessorHasAllSessions() throws Exception {
+    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.LASTING).build();
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
-    Member old = cluster.followers().get(0);
+    DaemonMember old = cluster.followers().get(0);
     old.pound("f1").command("stall-after " + WRITTEN);
 
-    old.ctl("switch", "master").ok();
+    old.runCtl("switch", "master").assertSuccess();
     cluster.awaitThat("Pound stands still in the middle", () -> written(old) >= WRITTEN);
     assertThat(state(old)).isEqualTo("WRITING");
     old.suspend();
-    Member heir = cluster.awaitLeader();
+    DaemonMember heir = cluster.awaitLeader();
     assertThat(heir).isNotSameAs(old);
     final List<String> all = heir.pound("f1").sessions();
     assertThat(all).hasSize(SESSIONS);
@@ -148,14 +150,15 @@ class FencedWriteTest {
     old.pound("f1").command("resume");
 
     // What was sent before it was stopped still lies in the socket, and comes to its end.
-    JsonNode report = JSON.readTree(old.ctl("-o", "json", "write", "http").ok().out());
+    JsonNode report =
+        JSON.readTree(old.runCtl("-o", "json", "write", "http").assertSuccess().out());
     JsonNode scope = report.path("scopes").path(0);
     assertThat(scope.path("applied").asInt()).as("left over by the old leader").isPositive();
     assertThat(scope.path("applied").asInt() + scope.path("unchanged").asInt()).isEqualTo(SESSIONS);
     assertThat(old.pound("f1").sessions()).isEqualTo(all);
   }
 
-  private static long written(Member member) {
+  private static long written(DaemonMember member) {
     try {
       return Long.parseLong(member.pound("f1").process().stat("writes"));
     } catch (IOException e) {
@@ -163,23 +166,23 @@ class FencedWriteTest {
     }
   }
 
-  private long rows(Member member, String table) {
+  private long rows(DaemonMember member, String table) {
     try {
-      return Files.readAllLines(network.of(member).recentTables().resolve(table)).size();
+      return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table)).size();
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }
   }
 
-  private static String state(Member member) {
+  private static String state(DaemonMember member) {
     return member.status().map(status -> status.path("state").asText()).orElse("");
   }
 
-  private static JsonNode sink(Member member) {
+  private static JsonNode sink(DaemonMember member) {
     return member.status().orElseThrow().path("sinks").path(0);
   }
 
-  private static boolean isFollower(Member member) {
+  private static boolean isFollower(DaemonMember member) {
     return member.status().filter(s -> s.path("role").asText().equals("follower")).isPresent();
   }
 }

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -35,23 +35,25 @@ class FloodedClusterTest {
   @ParameterizedTest(name = "TLS {0}, from an allowed address {1}")
   @CsvSource({"false, false", "false, true", "true, false", "true, true"})
   @Tag("share-8")
-  void aMemberThatRestartsIsBackInSync(boolean tls, boolean allowed, TestReporter reporter) {
+  void restartedMemberCatchesUpDuringConnectionFlood(
+      boolean tls, boolean allowed, TestReporter reporter) {
     ClusterSpec spec = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE);
     if (tls) {
       spec.tls();
     }
     if (allowed) {
-      spec.line("cluster.allow = [\"" + ELSEWHERE + "\"]");
+      spec.addConfigLine("cluster.allow = [\"" + ELSEWHERE + "\"]");
     }
-    try (Cluster cluster = spec.build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", SESSIONS);
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
-      Member restarted = cluster.followers().get(0);
-      try (Flood flood = Flood.begin(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
+      DaemonMember restarted = cluster.followers().get(0);
+      try (ConnectionFlood flood =
+          ConnectionFlood.begin(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
         cluster.awaitThat("the flood is there", () -> flood.made() > 1000);
         restarted.kill();
-        leader.pound("f1").traffic("meanwhile-", SESSIONS);
+        leader.pound("f1").generateTraffic("meanwhile-", SESSIONS);
 
         long began = System.nanoTime();
         restarted.start();

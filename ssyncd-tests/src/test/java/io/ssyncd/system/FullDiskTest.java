@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -38,44 +38,45 @@ class FullDiskTest {
   }
 
   @Test
-  void aNodeWhoseDiskFillsTakesNoPartUntilThereIsRoomAndSaysSo() throws Exception {
+  void memberWithFullDiskWarnsAndPausesUntilSpaceIsFreed() throws Exception {
     ClusterSpec spec = ClusterSpec.in(dir).members("lb1");
-    try (Cluster cluster = spec.line("cluster.min-free = " + BOUND_MIB + " MiB").build()) {
-      Member member = cluster.members().get(0);
-      data = Files.createDirectories(member.data());
+    try (DaemonCluster cluster =
+        spec.addConfigLine("cluster.min-free = " + BOUND_MIB + " MiB").build()) {
+      DaemonMember member = cluster.members().get(0);
+      data = Files.createDirectories(member.dataDirectory());
       assumeTrue(
           run("mount", "-t", "tmpfs", "-o", "size=" + DISK_MIB + "m", "tmpfs", data.toString()),
           "NOT TESTED: a full disk, for a small file system cannot be mounted without root");
       cluster.start().awaitLeader();
 
       fillTo(BOUND_MIB * 3 / 2);
-      cluster.awaitThat("a warning", () -> member.ctl("status").out().contains("disk-low"));
+      cluster.awaitThat("a warning", () -> member.runCtl("status").out().contains("disk-low"));
 
       Path filler = fillTo(BOUND_MIB / 2);
-      cluster.awaitThat("a node that has stopped", () -> member.warns("disk-full"));
-      assertSaysSo(member);
+      cluster.awaitThat("a node that has stopped", () -> member.hasWarning("disk-full"));
+      assertReportsDiskFull(member);
 
       // So does one that is started meanwhile.
       assertThat(member.stop()).isEqualTo(TOLD_TO_END);
       member.start();
-      cluster.awaitThat("a node that does not start", () -> member.warns("disk-full"));
-      assertSaysSo(member);
+      cluster.awaitThat("a node that does not start", () -> member.hasWarning("disk-full"));
+      assertReportsDiskFull(member);
 
       Files.delete(filler);
       cluster.awaitLeader();
-      cluster.awaitThat("a healthy node", () -> member.ctl("health").exit() == 0);
+      cluster.awaitThat("a healthy node", () -> member.runCtl("health").exit() == 0);
 
       // Once more, in the process that has waited.
       filler = fillTo(BOUND_MIB / 2);
-      cluster.awaitThat("a node that has stopped again", () -> member.warns("disk-full"));
+      cluster.awaitThat("a node that has stopped again", () -> member.hasWarning("disk-full"));
       Files.delete(filler);
       cluster.awaitLeader();
     }
   }
 
-  private void assertSaysSo(Member member) {
-    assertThat(member.ctl("health").exit()).isEqualTo(NO_QUORUM);
-    Command.Result status = member.ctl("status");
+  private void assertReportsDiskFull(DaemonMember member) {
+    assertThat(member.runCtl("health").exit()).isEqualTo(NO_QUORUM);
+    ExternalCommand.Result status = member.runCtl("status");
     assertThat(status.exit()).isEqualTo(NO_QUORUM);
     assertThat(status.out().replaceAll("\\s+", " "))
         .contains("is not participating in its cluster")

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ class HookTest {
   }
 
   /** Events that the hook of a member heard of, in order. */
-  private List<String> heard(Member member) {
+  private List<String> hookEvents(DaemonMember member) {
     try {
       Path file = dir.resolve(member.name() + ".heard");
       return Files.exists(file) ? Files.readAllLines(file) : List.of();
@@ -41,39 +41,42 @@ class HookTest {
 
   @Tag("long")
   @Test
-  void aPromotionAndALostMajorityAreHeardOfStepByStep() throws Exception {
+  void hooksRunForEachPromotionStepAndForQuorumLoss() throws Exception {
     Path any = script("any", "echo \"$SSYNCD_EVENT\" >> " + dir + "/$SSYNCD_NODE.heard");
     Path bad = script("bad", "echo no announcement; exit 3");
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .farm("f1", Farms.ONE_SERVICE)
-            .line("hooks.any = \"" + any + "\"")
-            .line("hooks.ingesting = [\"" + bad + "\", up]");
-    try (Cluster cluster = spec.build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      cluster.awaitThat("it failed", () -> leader.warns("hook-failed"));
-      cluster.awaitThat("the promotion is heard of", () -> heard(leader).containsAll(PROMOTION));
-      assertThat(heard(leader)).startsWith("follower").containsSubsequence(PROMOTION);
-      assertThat(leader.ctl("status").out().replaceAll("\\s+", " "))
+            .addConfigLine("hooks.any = \"" + any + "\"")
+            .addConfigLine("hooks.ingesting = [\"" + bad + "\", up]");
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      cluster.awaitThat("it failed", () -> leader.hasWarning("hook-failed"));
+      cluster.awaitThat(
+          "the promotion is heard of", () -> hookEvents(leader).containsAll(PROMOTION));
+      assertThat(hookEvents(leader)).startsWith("follower").containsSubsequence(PROMOTION);
+      assertThat(leader.runCtl("status").out().replaceAll("\\s+", " "))
           .contains("hooks.ingesting")
           .contains("code 3");
       assertThat(leader.output()).contains("no announcement");
-      for (Member follower : cluster.followers()) {
-        assertThat(heard(follower)).startsWith("follower").doesNotContain("ingesting");
+      for (DaemonMember follower : cluster.followers()) {
+        assertThat(hookEvents(follower)).startsWith("follower").doesNotContain("ingesting");
       }
 
       leader.kill();
-      Member heir = cluster.awaitLeader();
-      cluster.awaitThat("its promotion is heard of", () -> heard(heir).containsAll(PROMOTION));
-      assertThat(heard(heir)).containsSubsequence(PROMOTION);
+      DaemonMember heir = cluster.awaitLeader();
+      cluster.awaitThat("its promotion is heard of", () -> hookEvents(heir).containsAll(PROMOTION));
+      assertThat(hookEvents(heir)).containsSubsequence(PROMOTION);
 
-      Member other = cluster.followers().get(0);
+      DaemonMember other = cluster.followers().get(0);
       other.kill();
-      cluster.awaitThat("the loss is heard of", () -> heard(heir).contains("quorum-lost"));
+      cluster.awaitThat("the loss is heard of", () -> hookEvents(heir).contains("quorum-lost"));
       leader.start();
       cluster.awaitThat(
           "its end is heard of",
-          () -> heard(heir).lastIndexOf("quorum-back") > heard(heir).lastIndexOf("quorum-lost"));
+          () ->
+              hookEvents(heir).lastIndexOf("quorum-back")
+                  > hookEvents(heir).lastIndexOf("quorum-lost"));
     }
   }
 }

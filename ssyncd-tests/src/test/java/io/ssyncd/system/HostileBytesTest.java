@@ -2,11 +2,11 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -38,8 +38,8 @@ class HostileBytesTest {
   private static final Duration ANSWER = Duration.ofSeconds(20);
 
   @TempDir static Path dir;
-  private static Cluster cluster;
-  private static Member leader;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
   private static long term;
 
   @BeforeAll
@@ -55,10 +55,11 @@ class HostileBytesTest {
   }
 
   @AfterEach
-  void theClusterGoesOnAsBefore() {
+  void assertClusterIsUnaffected() {
     assertThat(cluster.running()).hasSize(3);
-    assertThat(leader.ctl("start", "http", "f9").ok().out()).contains("http farm added");
-    cluster.awaitEqual();
+    assertThat(leader.runCtl("start", "http", "f9").assertSuccess().out())
+        .contains("http farm added");
+    cluster.awaitConvergence();
     assertThat(cluster.awaitLeader()).isSameAs(leader);
     assertThat(termOf(leader)).isEqualTo(term);
     assertThat(leader.status().orElseThrow().path("quorum").asBoolean()).isTrue();
@@ -66,8 +67,8 @@ class HostileBytesTest {
 
   /** The six bytes that ended the original. */
   @Test
-  void defect8_aFewBytesOnTheTcpPortKillNobody() throws IOException {
-    for (Member member : cluster.members()) {
+  void survivesTruncatedLegacyFrameOnRaftPort() throws IOException {
+    for (DaemonMember member : cluster.members()) {
       for (int i = 0; i < 20; i++) {
         send(member, new byte[] {(byte) 0xef, (byte) 0xab, 6, 5, 0, 2});
       }
@@ -75,10 +76,10 @@ class HostileBytesTest {
   }
 
   @Test
-  void randomBytesOnTheTcpPortKillNobody() throws IOException {
+  void survivesRandomBytesOnRaftPort() throws IOException {
     log.info("-Dssyncd.seed={}", SEED);
     Random random = new Random(SEED);
-    for (Member member : cluster.members()) {
+    for (DaemonMember member : cluster.members()) {
       for (int i = 0; i < 20; i++) {
         byte[] noise = new byte[random.nextInt(1, 100_000)];
         random.nextBytes(noise);
@@ -89,7 +90,7 @@ class HostileBytesTest {
 
   /** All at once and held open, so that they are in the way of the members if anything is. */
   @Test
-  void aThousandStrangersAtOnceKillNobodyAndKeepNobodyOut() throws IOException {
+  void thousandUnauthenticatedConnectionsDoNotBlockMembers() throws IOException {
     log.info("-Dssyncd.seed={}", SEED);
     Random random = new Random(SEED);
     List<Socket> strangers = new ArrayList<>();
@@ -97,14 +98,14 @@ class HostileBytesTest {
       for (int i = 0; i < STRANGERS; i++) {
         byte[] noise = new byte[random.nextInt(1, 2_000)];
         random.nextBytes(noise);
-        strangers.add(said(leader, noise));
+        strangers.add(connectAndSend(leader, noise));
       }
-      assertThat(leader.ctl("start", "http", "f8").ok().out()).contains("http farm");
-      cluster.awaitEqual();
-      Member back = cluster.followers().get(0);
+      assertThat(leader.runCtl("start", "http", "f8").assertSuccess().out()).contains("http farm");
+      cluster.awaitConvergence();
+      DaemonMember back = cluster.followers().get(0);
       back.kill();
       back.start();
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     } finally {
       for (Socket stranger : strangers) {
         stranger.close();
@@ -113,7 +114,7 @@ class HostileBytesTest {
   }
 
   @Test
-  void hugeLengthsOnTheTcpPortTakeNoMemory() throws IOException {
+  void hugeLengthFieldsDoNotExhaustMemory() throws IOException {
     long before = leader.daemon().residentKb();
     for (int i = 0; i < 20; i++) {
       byte[] lengths = new byte[4096];
@@ -145,27 +146,27 @@ class HostileBytesTest {
             (" ".repeat(100_000) + "\n").getBytes(StandardCharsets.UTF_8),
             ("[".repeat(50_000) + "\n").getBytes(StandardCharsets.UTF_8))) {
       String answer =
-          new String(ControlCall.raw(leader.control(), request, ANSWER), StandardCharsets.UTF_8);
+          new String(
+              ControlCall.sendRaw(leader.controlSocket(), request, ANSWER), StandardCharsets.UTF_8);
 
       assertThat(answer).contains("\"exit\":64").contains("\"error\":");
     }
   }
 
   @Test
-  void defect10_aFarmNameOf200CharactersIsRefusedByName() {
-    var answer = leader.ctl("start", "http", "f".repeat(200));
+  void rejectsFarmNameOf200Characters() {
+    var answer = leader.runCtl("start", "http", "f".repeat(200));
 
     assertThat(answer.exit()).isEqualTo(64);
     assertThat(answer.err()).containsPattern("1 to 26 .* 200");
   }
 
   @Test
-  void defect13_theControlSocketIsOursAloneAndMembersListenOnlyWhereTheyAreTold()
-      throws IOException {
-    for (Member member : cluster.members()) {
-      assertThat(Files.getPosixFilePermissions(member.control()).toString())
+  void controlSocketIsPrivateAndMembersListenOnlyOnConfiguredAddress() throws IOException {
+    for (DaemonMember member : cluster.members()) {
+      assertThat(Files.getPosixFilePermissions(member.controlSocket()).toString())
           .doesNotContain("OTHERS");
-      assertThat(Files.getPosixFilePermissions(member.control().getParent()).toString())
+      assertThat(Files.getPosixFilePermissions(member.controlSocket().getParent()).toString())
           .doesNotContain("OTHERS");
       assertThat(ListeningSockets.of(member.daemon().pid()))
           .as("TCP and UDP sockets of %s", member.name())
@@ -173,12 +174,12 @@ class HostileBytesTest {
     }
   }
 
-  private static void send(Member member, byte[] bytes) throws IOException {
-    said(member, bytes).close();
+  private static void send(DaemonMember member, byte[] bytes) throws IOException {
+    connectAndSend(member, bytes).close();
   }
 
   /** A connection of another user of the member's host, who has said this. */
-  private static Socket said(Member member, byte[] bytes) throws IOException {
+  private static Socket connectAndSend(DaemonMember member, byte[] bytes) throws IOException {
     Socket socket = new Socket();
     socket.bind(new InetSocketAddress(member.host().address(), 0));
     socket.connect(new InetSocketAddress(member.host().address(), Host.PORT), CONNECT_MS);
@@ -190,7 +191,7 @@ class HostileBytesTest {
     return socket;
   }
 
-  private static long termOf(Member member) {
+  private static long termOf(DaemonMember member) {
     return member.status().orElseThrow().path("term").asLong();
   }
 }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
-import io.ssyncd.testkit.OldMaster;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.LegacyMasterSimulator;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -29,12 +29,12 @@ class ImportTest {
   private static final long COUNTER = (1L << 32) + 5_000_000;
 
   @TempDir static Path dir;
-  private static Cluster cluster;
-  private static Member leader;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).line("http.delete-hold = 1 s").build();
+    cluster = ClusterSpec.in(dir).addConfigLine("http.delete-hold = 1 s").build();
     leader = cluster.start().awaitLeader();
   }
 
@@ -48,22 +48,21 @@ class ImportTest {
   }
 
   @Test
-  void tenThousandSessionsAndAHundredEntriesComeOverThoughTheConnectionBreaksInTheMiddle()
-      throws IOException {
-    try (OldMaster old = OldMaster.at("127.0.0.1")) {
+  void importsAllRecordsDespiteConnectionLoss() throws IOException {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < SESSIONS; i++) {
-        old.session("f1", i % 2, i % 3, i % 4, "client-" + i, "10.0.0." + i % 4, now - i % 100);
+        old.putSession("f1", i % 2, i % 3, i % 4, "client-" + i, "10.0.0." + i % 4, now - i % 100);
       }
       for (int i = 0; i < ENTRIES; i++) {
         long seen = COUNTER - 250L * i;
-        old.entry("T" + i % 2, "10.1.0." + i, 64, 2, seen - 500, seen);
+        old.putRecentEntry("T" + i % 2, "10.1.0." + i, 64, 2, seen - 500, seen);
       }
-      old.singleBytes(4_000).breakAfter(250_000);
+      old.sendFirstBytesSingly(4_000).disconnectAfterBytes(250_000);
 
-      Command.Result first = leader.ctl("import", old.at(), "-o", "json");
+      ExternalCommand.Result first = leader.runCtl("import", old.hostAndPort(), "-o", "json");
 
-      JsonNode report = json(first.ok().out());
+      JsonNode report = json(first.assertSuccess().out());
       assertThat(report.path("version").asInt()).isEqualTo(1);
       assertThat(report.path("connections").asInt()).isEqualTo(2);
       assertThat(report.path("complete").asBoolean()).isTrue();
@@ -84,91 +83,92 @@ class ImportTest {
   }
 
   @Test
-  void whatHappensIsFollowedAndNoClearAndNoDyingMasterEmptiesTheCluster() throws Exception {
-    try (OldMaster old = OldMaster.at("127.0.0.1")) {
+  void continuousImportKeepsSessionsWhenLegacyMasterClearsOrDies() throws Exception {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 50; i++) {
-        old.session("f2", 0, 0, 0, "client-" + i, "10.0.0.1", now);
+        old.putSession("f2", 0, 0, 0, "client-" + i, "10.0.0.1", now);
       }
-      try (Following follow = Following.start(leader, old.at())) {
+      try (BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
         cluster.awaitCount("http", "f2", 50);
-        old.session("f2", 0, 0, 0, "client-50", "10.0.0.1", now);
+        old.putSession("f2", 0, 0, 0, "client-50", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 51);
-        old.sessionGone("f2", 0, 0, "client-0");
+        old.deleteSession("f2", 0, 0, "client-0");
         cluster.awaitCount("http", "f2", 50);
         // Its Pound restarts, and comes back empty but for who came since.
-        old.clear("f2").session("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
+        old.clear("f2").putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 51);
-        int hellos = old.hellos();
-        old.vanish();
-        cluster.awaitThat("a warning", () -> leader.warns("import-disconnected"));
-        old.comeBack();
-        cluster.awaitThat("another hello", () -> old.hellos() > hellos);
-        old.session("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
+        int hellos = old.helloCount();
+        old.goOffline();
+        cluster.awaitThat("a warning", () -> leader.hasWarning("import-disconnected"));
+        old.goOnline();
+        cluster.awaitThat("another hello", () -> old.helloCount() > hellos);
+        old.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 52);
-        cluster.awaitThat("no warning", () -> !leader.warns("import-disconnected"));
+        cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
 
-        assertThat(leader.ctl("import", old.at()).exit()).isEqualTo(75);
+        assertThat(leader.runCtl("import", old.hostAndPort()).exit()).isEqualTo(75);
         String report = follow.end();
         assertThat(report).contains("clear all records: 1", "connected 2 times", "http f2: ");
       }
-      int known = old.sessions();
-      JsonNode again = json(leader.ctl("import", old.at(), "-o", "json").ok().out());
+      int known = old.sessionCount();
+      JsonNode again =
+          json(leader.runCtl("import", old.hostAndPort(), "-o", "json").assertSuccess().out());
       assertThat(again.path("http").path("added").asInt()).isZero();
       assertThat(again.path("http").path("unchanged").asInt()).isEqualTo(known);
     }
   }
 
   @Test
-  void whoStopsAnImportIsToldOfAllThatCame() throws Exception {
-    try (OldMaster old = OldMaster.at("127.0.0.1");
-        Following follow = Following.start(leader, old.at())) {
-      cluster.awaitThat("a hello", () -> old.hellos() > 0);
+  void stoppedImportPrintsCompleteReport() throws Exception {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1");
+        BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
+      cluster.awaitThat("a hello", () -> old.helloCount() > 0);
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 100; i++) {
-        old.session("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
+        old.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
       }
       cluster.awaitCount("http", "f4", 100);
       assertThat(follow.end()).contains("http f4: 100");
       // And the next one begins at once.
-      leader.ctl("import", old.at()).ok();
+      leader.runCtl("import", old.hostAndPort()).assertSuccess();
     }
   }
 
   @Test
   void aKilledClientDoesNotKeepTheNextOneFromImporting() {
-    try (OldMaster old = OldMaster.at("127.0.0.1")) {
-      try (Following killed = Following.start(leader, old.at())) {
-        cluster.awaitThat("a hello", () -> old.hellos() > 0);
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      try (BackgroundImport killed = BackgroundImport.start(leader, old.hostAndPort())) {
+        cluster.awaitThat("a hello", () -> old.helloCount() > 0);
       }
-      leader.ctl("import", old.at()).ok();
+      leader.runCtl("import", old.hostAndPort()).assertSuccess();
     }
   }
 
   @Test
-  void aFollowerSaysWhoLeads() {
-    Member follower = cluster.followers().get(0);
-    Command.Result result = follower.ctl("import", "127.0.0.1:1");
+  void importOnFollowerFailsAndNamesTheLeader() {
+    DaemonMember follower = cluster.followers().get(0);
+    ExternalCommand.Result result = follower.runCtl("import", "127.0.0.1:1");
     assertThat(result.exit()).isEqualTo(75);
     assertThat(result.err()).contains("leader is " + leader.name());
-    assertThat(leader.ctl("import", "nonsense").exit()).isEqualTo(64);
+    assertThat(leader.runCtl("import", "nonsense").exit()).isEqualTo(64);
   }
 
   @Test
-  void hostileBytesEndTheConnectionAndHurtNothing() throws IOException {
-    try (OldMaster old = OldMaster.at("127.0.0.1")) {
+  void malformedInputCausesReconnectWithoutDataLoss() throws IOException {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
-      old.session("f3", 0, 0, 0, "good", "10.0.0.1", now);
-      old.session("f3", 0, 0, 0, "", "10.0.0.1", now);
-      try (Following follow = Following.start(leader, old.at())) {
+      old.putSession("f3", 0, 0, 0, "good", "10.0.0.1", now);
+      old.putSession("f3", 0, 0, 0, "", "10.0.0.1", now);
+      try (BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
         cluster.awaitCount("http", "f3", 1);
-        int hellos = old.hellos();
-        old.tell("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
-        cluster.awaitThat("another hello", () -> old.hellos() > hellos);
+        int hellos = old.helloCount();
+        old.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        cluster.awaitThat("another hello", () -> old.helloCount() > hellos);
         assertThat(leader.output())
             .containsPattern("byte 0 .*empty-key")
             .containsPattern("violates .* byte \\d+");
-        assertThat(follow.end()).contains("legacy master " + old.at());
+        assertThat(follow.end()).contains("legacy master " + old.hostAndPort());
       }
       cluster.awaitCount("http", "f3", 1);
     }

@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,8 +34,8 @@ class JavaUpdateTest {
   @TempDir Path dir;
 
   @Test
-  void startsProgramsWithoutSystemdsVariablesAfterItsJdkIsGone() throws IOException {
-    assumeTrue(NetworkNamespace.allowed(), "the check of a file set needs a mount namespace");
+  void runsProgramsWithoutSystemdVariablesAfterJdkIsDeleted() throws IOException {
+    assumeTrue(NetworkNamespace.isPermitted(), "the check of a file set needs a mount namespace");
     Path jdk = copyJdk();
     Path set = Files.createDirectory(dir.resolve("web"));
     Path bin = Files.createDirectory(dir.resolve("bin"));
@@ -52,23 +52,23 @@ class JavaUpdateTest {
             .members("lb1", "w")
             .witness("w")
             .tls()
-            .line("files.sets.web { path = \"%s\", collect = by-hand }".formatted(set))
-            .line(
+            .addConfigLine("files.sets.web { path = \"%s\", collect = by-hand }".formatted(set))
+            .addConfigLine(
                 "files.sets.web { check = [\"%1$s/check\"], reload = [\"%1$s/reload\"] }"
                     .formatted(bin))
-            .line("data.sets.www { zfs = tank/www, copies = tank/ssyncd }")
-            .lineOf("lb1", "hooks.any = \"%s/hook\"".formatted(bin))
-            .lineOf("lb1", "metrics.listen = off # until the reload")
-            .environmentOf("lb1", "JAVA_HOME", jdk.toString())
-            .environmentOf("lb1", "PATH", bin + ":" + System.getenv("PATH"))
-            .environmentOf("lb1", "NOTIFY_SOCKET", dir.resolve("notify").toString())
-            .environmentOf("lb1", "WATCHDOG_USEC", "30000000")
-            .environmentOf("lb1", "WATCHDOG_PID", "1");
-    try (Cluster cluster = spec.build()) {
-      Member member = cluster.member("lb1").start();
+            .addConfigLine("data.sets.www { zfs = tank/www, copies = tank/ssyncd }")
+            .addMemberConfigLine("lb1", "hooks.any = \"%s/hook\"".formatted(bin))
+            .addMemberConfigLine("lb1", "metrics.listen = off # until the reload")
+            .memberEnvironment("lb1", "JAVA_HOME", jdk.toString())
+            .memberEnvironment("lb1", "PATH", bin + ":" + System.getenv("PATH"))
+            .memberEnvironment("lb1", "NOTIFY_SOCKET", dir.resolve("notify").toString())
+            .memberEnvironment("lb1", "WATCHDOG_USEC", "30000000")
+            .memberEnvironment("lb1", "WATCHDOG_PID", "1");
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember member = cluster.member("lb1").start();
       cluster.awaitThat("lb1 has started", () -> member.status().isPresent());
 
-      Command.run(List.of("rm", "-r", jdk.toString())).ok();
+      ExternalCommand.run(List.of("rm", "-r", jdk.toString())).assertSuccess();
       for (String name : PROGRAMS) {
         Files.deleteIfExists(environmentFile(name));
       }
@@ -78,8 +78,9 @@ class JavaUpdateTest {
       cluster.awaitThat(
           "there is a quorum",
           () -> member.status().filter(status -> status.path("quorum").asBoolean()).isPresent());
-      cluster.awaitThat("a version is live", () -> member.ctl("files", "write", "web").exit() == 0);
-      assertThat(member.ctl("data", "start", "www").exit()).as("this zfs fails").isNotZero();
+      cluster.awaitThat(
+          "a version is live", () -> member.runCtl("files", "write", "web").exit() == 0);
+      assertThat(member.runCtl("data", "start", "www").exit()).as("this zfs fails").isNotZero();
       for (String name : PROGRAMS) {
         cluster.awaitThat(name + " has run", () -> Files.exists(environmentFile(name)));
         assertThat(environmentFile(name)).content().doesNotContain("NOTIFY_SOCKET", "WATCHDOG_");
@@ -87,7 +88,7 @@ class JavaUpdateTest {
 
       String metrics = member.host().address() + ":7780";
       member.reconfigure("off # until the reload", "\"" + metrics + "\"");
-      member.ctl("reload").ok();
+      member.runCtl("reload").assertSuccess();
       assertThat(get("http://" + metrics + "/metrics")).contains("ssyncd_applied_index");
       assertThat(member.output()).doesNotContain("LinkError", "NoClassDefFound", "spawn helper");
     }
@@ -104,7 +105,9 @@ class JavaUpdateTest {
     String script =
         "tar -C \"$0\" -ch --ignore-failed-read --exclude=src.zip --exclude=ct.sym"
             + " bin conf lib release | tar -C \"$1\" -x";
-    Command.run(List.of("sh", "-c", script, System.getProperty("java.home"), copy.toString())).ok();
+    ExternalCommand.run(
+            List.of("sh", "-c", script, System.getProperty("java.home"), copy.toString()))
+        .assertSuccess();
     return copy;
   }
 

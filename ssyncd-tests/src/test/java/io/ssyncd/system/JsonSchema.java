@@ -65,7 +65,7 @@ public final class JsonSchema {
   public void check(JsonNode document) {
     assertThat(document.path("version").asInt()).as(verb + ": version").isEqualTo(1);
     for (Map.Entry<String, String> field : fields.entrySet()) {
-      has(document, field.getKey(), field.getValue());
+      assertHasField(document, field.getKey(), field.getValue());
     }
     TreeSet<String> unknown = new TreeSet<>();
     paths(document, "", unknown);
@@ -92,20 +92,20 @@ public final class JsonSchema {
     return now;
   }
 
-  private void has(JsonNode document, String path, String type) {
+  private void assertHasField(JsonNode document, String path, String type) {
     int dot = path.lastIndexOf('.');
     String name = path.substring(dot + 1);
     for (JsonNode parent : at(document, dot < 0 ? "" : path.substring(0, dot))) {
       if (name.equals("*")) {
-        parent.forEach(value -> isOf(path, type, value));
+        parent.forEach(value -> assertType(path, type, value));
       } else if (parent.isObject() && (parent.has(name) || !type.endsWith("?"))) {
         assertThat(parent.has(name)).as("%s: %s in %s", verb, path, parent).isTrue();
-        isOf(path, type, parent.get(name));
+        assertType(path, type, parent.get(name));
       }
     }
   }
 
-  private void isOf(String path, String type, JsonNode value) {
+  private void assertType(String path, String type, JsonNode value) {
     String bare = type.replace("?", "").replace(" or null", "");
     if (value.isNull()) {
       assertThat(type).as("%s: %s is null", verb, path).contains("or null");

@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
@@ -39,8 +39,8 @@ class KeepalivedExamplesTest {
 
   @BeforeEach
   void make() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    assumeTrue(KeepalivedProcess.installed(), "there is a keepalived");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
     run = dir.resolve("run");
     network = BalancerNetwork.of(1);
     keepalived = new KeepalivedProcess(network.namespaces().get(0), dir.resolve("keepalived"));
@@ -68,14 +68,14 @@ class KeepalivedExamplesTest {
             .map(l -> l.substring(before.length()))
             .toList();
     assertThat(commands).isNotEmpty();
-    commands.forEach(command -> Command.run(List.of(command.split(" "))).ok());
+    commands.forEach(command -> ExternalCommand.run(List.of(command.split(" "))).assertSuccess());
     keepalived.configure(example.replace(" process ssyncd\n", " process " + NAME + "\n")).start();
     await()
         .atMost(Duration.ofSeconds(30))
-        .until(() -> keepalived.said().contains("Startup complete"));
+        .until(() -> keepalived.readLog().contains("Startup complete"));
   }
 
-  private boolean hasAddress() throws Exception {
+  private boolean holdsVip() throws Exception {
     return network
         .namespaces()
         .get(0)
@@ -85,21 +85,21 @@ class KeepalivedExamplesTest {
 
   /** Without its directory the track file is left out, and a strict gate is none. */
   @Test
-  void theGateIsShutOnAHostThatHasJustBooted() throws Exception {
+  void freshlyBootedHostTakesNoVipUntilTrackFileAllowsIt() throws Exception {
     start(example(FOLLOWS_LEADER).replaceAll("(?s)track_process \\{.*?\\}", ""));
     assertThat(run.resolve("ready")).hasContent("-254");
-    await().during(Duration.ofSeconds(2)).until(() -> !hasAddress());
+    await().during(Duration.ofSeconds(2)).until(() -> !holdsVip());
     Files.writeString(run.resolve("ready"), "100\n");
-    await().atMost(Duration.ofSeconds(30)).until(this::hasAddress);
+    await().atMost(Duration.ofSeconds(30)).until(this::holdsVip);
   }
 
   /** {@code ssyncd --check} on a busy host: its script is at it for long. */
   @Test
-  void theLauncherDoesNotPassForTheDaemon() throws Exception {
+  void keepalivedDoesNotMistakeLauncherScriptForDaemon() throws Exception {
     Files.createDirectories(run);
     Files.writeString(run.resolve("ready"), "100\n");
     start(example(FOLLOWS_LEADER));
-    Path home = Distribution.built().home();
+    Path home = Distribution.currentBuild().home();
     Path copy = Files.createDirectories(dir.resolve("home/bin"));
     Files.createSymbolicLink(dir.resolve("home/lib"), home.resolve("lib"));
     Files.copy(home.resolve("bin/ssyncd"), copy.resolve(NAME));
@@ -107,13 +107,13 @@ class KeepalivedExamplesTest {
     // Nobody writes there, so the script waits where it asks which Java this is.
     Path java = Files.createDirectories(dir.resolve("java/bin"));
     Files.copy(Path.of("/bin/true"), java.resolve("java"), StandardCopyOption.COPY_ATTRIBUTES);
-    Command.run(List.of("mkfifo", dir.resolve("java/release").toString())).ok();
+    ExternalCommand.run(List.of("mkfifo", dir.resolve("java/release").toString())).assertSuccess();
 
     ProcessBuilder launcher = new ProcessBuilder(copy.resolve(NAME).toString(), "--check");
     launcher.environment().put("JAVA_HOME", dir.resolve("java").toString());
     Process started = launcher.inheritIO().start();
     try {
-      await().during(Duration.ofSeconds(3)).until(() -> started.isAlive() && !hasAddress());
+      await().during(Duration.ofSeconds(3)).until(() -> started.isAlive() && !holdsVip());
     } finally {
       started.destroyForcibly();
     }
@@ -122,7 +122,7 @@ class KeepalivedExamplesTest {
   /** Units that come after each other start neither; what was advised once is still there. */
   @ParameterizedTest
   @ValueSource(strings = {FOLLOWS_LEADER, "leadership-follows-vip.conf", ""})
-  void theUnitsHaveAnOrder(String file) throws Exception {
+  void systemdUnitsHaveNoOrderingCycle(String file) throws Exception {
     Path keepalivedUnit = Path.of("/lib/systemd/system/keepalived.service");
     Path analyze = Path.of("/usr/bin/systemd-analyze");
     assumeTrue(Files.exists(keepalivedUnit) && Files.exists(analyze), "there is a systemd");
@@ -143,8 +143,8 @@ class KeepalivedExamplesTest {
     assertThat(added).contains("=ssyncd.service\n");
     Files.writeString(units.resolve("keepalived.service.d/override.conf"), added);
 
-    Command.Result verified =
-        Command.run(
+    ExternalCommand.Result verified =
+        ExternalCommand.run(
             List.of(
                 "env",
                 "SYSTEMD_UNIT_PATH=" + units + ":",
@@ -160,7 +160,7 @@ class KeepalivedExamplesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {FOLLOWS_LEADER, "leadership-follows-vip.conf"})
-  void realTimeDoesNotBringALimitThatKillsKeepalived(String file) throws Exception {
+  void examplesRaiseKeepalivedRealtimeCpuLimit(String file) throws Exception {
     start(example(file));
     assertThat(keepalived.pids())
         .anySatisfy(

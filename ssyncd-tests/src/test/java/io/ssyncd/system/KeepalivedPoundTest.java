@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedProcess;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,9 +31,9 @@ class KeepalivedPoundTest {
   private VipCluster balancers;
 
   @BeforeEach
-  void isPossible() {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    assumeTrue(KeepalivedProcess.installed(), "there is a keepalived");
+  void assumeKeepalivedAndNamespaces() {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
   }
 
   @AfterEach
@@ -43,18 +43,18 @@ class KeepalivedPoundTest {
     }
   }
 
-  private Member start(String example, String... lines) throws Exception {
+  private DaemonMember start(String example, String... lines) throws Exception {
     balancers = new VipCluster(dir, example, lines);
     balancers.start();
-    Member master = balancers.awaitMaster();
-    master.pound(VipCluster.FARM).traffic("first-", SESSIONS);
+    DaemonMember master = balancers.awaitMaster();
+    master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
     balancers.cluster().awaitCount("http", VipCluster.FARM, SESSIONS);
     return master;
   }
 
-  private Member awaitAnother(Member than, String why) {
+  private DaemonMember awaitAnother(DaemonMember than, String why) {
     long since = System.nanoTime();
-    List<Member> others = new ArrayList<>(balancers.cluster().members());
+    List<DaemonMember> others = new ArrayList<>(balancers.cluster().members());
     others.remove(than);
     balancers
         .cluster()
@@ -62,7 +62,7 @@ class KeepalivedPoundTest {
             "the address on another one, " + why,
             () -> !balancers.holdsVip(than) && others.stream().anyMatch(balancers::holdsVip));
     log.info("{}: the address is on another one after {} ms", why, ms(since));
-    Member heir = balancers.awaitMaster();
+    DaemonMember heir = balancers.awaitMaster();
     log.info("{}: and {} collects after {} ms", why, heir.name(), ms(since));
     assertThat(heir).isNotSameAs(than);
     assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
@@ -74,50 +74,51 @@ class KeepalivedPoundTest {
   }
 
   @Test
-  void whereTheAddressFollowsTheLeader() throws Exception {
-    deadAndHanging("vip-follows-leader.conf", "promotion.gate = strict");
+  void poundFailureMovesVipWhenVipFollowsLeader() throws Exception {
+    assertFailoverOnDeadAndHungPound("vip-follows-leader.conf", "promotion.gate = strict");
   }
 
   @Test
-  void whereLeadershipFollowsTheAddress() throws Exception {
-    deadAndHanging("leadership-follows-vip.conf", "promotion.follow-vip = true");
+  void poundFailureMovesVipWhenLeadershipFollowsVip() throws Exception {
+    assertFailoverOnDeadAndHungPound("leadership-follows-vip.conf", "promotion.follow-vip = true");
   }
 
   /** keepalived decides there, whether a daemon runs or not. */
   @Test
-  void keepalivedAloneMovesTheAddressOnceForADeadPoundAndOnceForOneThatHangs() throws Exception {
-    try (LoneKeepaliveds two = new LoneKeepaliveds(dir, "leadership-follows-vip.conf", 2)) {
-      LoneKeepaliveds.Host first = two.host(0);
-      LoneKeepaliveds.Host second = two.host(1);
-      two.awaitAddress(first);
+  void keepalivedWithoutDaemonMovesVipOncePerDeadOrHungPound() throws Exception {
+    try (KeepalivedOnlyCluster two =
+        new KeepalivedOnlyCluster(dir, "leadership-follows-vip.conf", 2)) {
+      KeepalivedOnlyCluster.Host first = two.host(0);
+      KeepalivedOnlyCluster.Host second = two.host(1);
+      two.awaitVipOn(first);
       long since = System.nanoTime();
       first.pound().close();
-      two.awaitAddress(second);
+      two.awaitVipOn(second);
       log.info("a dead Pound: the address is on another one after {} ms", ms(since));
       first.pound().start();
-      two.awaitAddress(first);
+      two.awaitVipOn(first);
 
       since = System.nanoTime();
-      first.pound().hang();
-      two.awaitAddress(second);
+      first.pound().suspend();
+      two.awaitVipOn(second);
       log.info("one that hangs: the address is on another one after {} ms", ms(since));
-      int moves = two.masters();
-      second.pound().hang();
+      int moves = two.countMasterTransitions();
+      second.pound().suspend();
       await()
           .atMost(Duration.ofMinutes(1))
-          .until(() -> second.count("VRRP_Script.pound_answers. failed") > 0);
-      two.awaitAddress(first); // the better one of two that do not serve
-      await().during(Duration.ofSeconds(5)).until(first::hasAddress);
-      assertThat(two.masters()).as("no going to and fro").isEqualTo(moves + 1);
+          .until(() -> second.countLogMatches("VRRP_Script.pound_answers. failed") > 0);
+      two.awaitVipOn(first); // the better one of two that do not serve
+      await().during(Duration.ofSeconds(5)).until(first::holdsVip);
+      assertThat(two.countMasterTransitions()).as("no going to and fro").isEqualTo(moves + 1);
     }
   }
 
-  private void deadAndHanging(String example, String line) throws Exception {
-    Member first = start(example, line);
+  private void assertFailoverOnDeadAndHungPound(String example, String line) throws Exception {
+    DaemonMember first = start(example, line);
     balancers.killPound(first);
-    Member second = awaitAnother(first, "a dead Pound");
+    DaemonMember second = awaitAnother(first, "a dead Pound");
     balancers.startPound(first);
-    balancers.http(second).hang();
+    balancers.http(second).suspend();
     awaitAnother(second, "a Pound that hangs");
   }
 }

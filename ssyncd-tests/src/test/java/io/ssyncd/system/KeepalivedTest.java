@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,12 +40,12 @@ class KeepalivedTest {
 
   @TempDir Path dir;
   private VipCluster balancers;
-  private Cluster cluster;
+  private DaemonCluster cluster;
 
   @BeforeEach
-  void isPossible() {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    assumeTrue(KeepalivedProcess.installed(), "there is a keepalived");
+  void assumeKeepalivedAndNamespaces() {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
   }
 
   @AfterEach
@@ -55,13 +55,13 @@ class KeepalivedTest {
     }
   }
 
-  private Member start(String example, String... lines) throws Exception {
+  private DaemonMember start(String example, String... lines) throws Exception {
     balancers = new VipCluster(dir, example, lines);
     cluster = balancers.cluster();
     balancers.start();
-    Member master = balancers.awaitMaster();
-    master.pound(VipCluster.FARM).traffic("first-", SESSIONS);
-    Path table = balancers.network().of(master).recentTables().resolve(VipCluster.TABLE);
+    DaemonMember master = balancers.awaitMaster();
+    master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    Path table = balancers.network().of(master).recentTablesDirectory().resolve(VipCluster.TABLE);
     for (int i = 1; i <= ENTRIES; i++) {
       Files.writeString(table, "+203.0.113." + i);
     }
@@ -77,48 +77,48 @@ class KeepalivedTest {
         "vip-follows-leader-no-pound.conf",
         "leadership-follows-vip.conf"
       })
-  void keepalivedFindsNothingWrongWithAnExample(String example) throws Exception {
+  void examplesPassKeepalivedConfigCheck(String example) throws Exception {
     try (BalancerNetwork network = BalancerNetwork.of(1)) {
       String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
       Path file = dir.resolve(example);
       Files.writeString(file, KeepalivedExample.withHeartbeatCheck(text, dir));
-      KeepalivedProcess.check(network.namespaces().get(0), file);
+      KeepalivedProcess.validateConfig(network.namespaces().get(0), file);
     }
   }
 
   @Test
   @Tag("long")
-  void withTheStrictGateTheAddressComesAfterTheSessions() throws Exception {
+  void strictGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
     strictRounds(1);
   }
 
   @Test
   @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void withTheStrictGateTheAddressComesAfterTheSessionsInTwentyRounds() throws Exception {
+  void strictGateMovesVipOnlyAfterSessionsAreRestoredIn20Failovers() throws Exception {
     strictRounds(20);
   }
 
   private void strictRounds(int rounds) throws Exception {
-    Member master =
+    DaemonMember master =
         start("vip-follows-leader.conf", "promotion.gate = strict", "promotion.deadline = 60 s");
     VipObserver observer = new VipObserver(balancers);
     observer.expect(master.pound(VipCluster.FARM).sessions(), balancers.entries(master));
-    Pauses addresses = new Pauses();
-    Pauses verified = new Pauses();
+    PauseDurations addresses = new PauseDurations();
+    PauseDurations verified = new PauseDurations();
     for (int round = 1; round <= rounds; round++) {
-      Member dead = master;
-      List<Member> living = new ArrayList<>(cluster.members());
+      DaemonMember dead = master;
+      List<DaemonMember> living = new ArrayList<>(cluster.members());
       living.remove(dead);
       long died = System.nanoTime();
-      balancers.die(dead);
+      balancers.crashHost(dead);
       observed(
           observer,
           living,
           "a balancer that is ready",
-          () -> living.stream().filter(one -> VipObserver.track(one) == 100).findFirst());
+          () -> living.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
       verified.add(died, System.nanoTime());
-      Member heir =
+      DaemonMember heir =
           observed(
               observer,
               living,
@@ -126,7 +126,7 @@ class KeepalivedTest {
               () -> living.stream().filter(balancers::holdsVip).findFirst());
       addresses.add(died, System.nanoTime());
 
-      balancers.boot(dead);
+      balancers.bootHost(dead);
       master =
           observed(
               observer,
@@ -141,26 +141,26 @@ class KeepalivedTest {
   }
 
   private <T> T observed(
-      VipObserver observer, List<Member> living, String what, Supplier<Optional<T>> look) {
+      VipObserver observer, List<DaemonMember> living, String what, Supplier<Optional<T>> look) {
     try {
       return cluster.await(
           what,
           () -> {
-            observer.look(living);
+            observer.checkVipHolders(living);
             return look.get();
           });
     } catch (AssertionError e) {
-      e.addSuppressed(new IllegalStateException(balancers.whatKeepalivedSaid()));
+      e.addSuppressed(new IllegalStateException(balancers.keepalivedLogs()));
       throw e;
     }
   }
 
   /** The one that holds the address and collects, once all three are in sync. */
-  private Optional<Member> master() {
-    List<Member> holders = balancers.holders(cluster.members());
+  private Optional<DaemonMember> master() {
+    List<DaemonMember> holders = balancers.vipHolders(cluster.members());
     boolean whole =
         holders.size() == 1
-            && VipCluster.ingests(holders.get(0))
+            && VipCluster.isIngesting(holders.get(0))
             && cluster.statuses().size() == 3
             && cluster.statuses().stream().allMatch(status -> status.path("inSync").asBoolean());
     return whole ? Optional.of(holders.get(0)) : Optional.empty();
@@ -168,24 +168,24 @@ class KeepalivedTest {
 
   @Test
   @Tag("long")
-  void leadershipFollowsTheAddressButNotItsFlaps() throws Exception {
+  void leadershipFollowsVipButIgnoresFlapping() throws Exception {
     // By its priority lb1; on a busy machine another may have been faster.
-    Member first =
+    DaemonMember first =
         start(
             "leadership-follows-vip.conf",
             "promotion.follow-vip = true",
             "promotion.hold-down = 5 m");
-    List<Member> others = new ArrayList<>(cluster.members());
+    List<DaemonMember> others = new ArrayList<>(cluster.members());
     others.remove(first);
-    Member second = others.get(0);
+    DaemonMember second = others.get(0);
 
     moveTo(second);
     assertThat(balancers.awaitMaster()).isSameAs(second);
     assertThat(second.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
-    second.pound(VipCluster.FARM).traffic("second-", SESSIONS);
+    second.pound(VipCluster.FARM).generateTraffic("second-", SESSIONS);
     cluster.awaitCount("http", VipCluster.FARM, 2 * SESSIONS);
-    long asked = asked(first) + asked(second);
-    assertThat(asked(second)).as("how often it asked for leadership").isPositive();
+    long asked = leadershipRequestCount(first) + leadershipRequestCount(second);
+    assertThat(leadershipRequestCount(second)).as("how often it asked for leadership").isPositive();
 
     for (int i = 0; i < 2; i++) {
       moveTo(first);
@@ -194,14 +194,14 @@ class KeepalivedTest {
       awaitKnown(second, "here");
     }
 
-    cluster.awaitThat("flaps are warned of", () -> first.warns("vip-flaps"));
-    assertThat(asked(first) + asked(second))
+    cluster.awaitThat("flaps are warned of", () -> first.hasWarning("vip-flaps"));
+    assertThat(leadershipRequestCount(first) + leadershipRequestCount(second))
         .as("how often it was asked for, flaps included")
         .isEqualTo(asked);
   }
 
   /** How often a member asked for leadership, by its log. */
-  private static long asked(Member member) {
+  private static long leadershipRequestCount(DaemonMember member) {
     return member
         .output()
         .lines()
@@ -210,17 +210,17 @@ class KeepalivedTest {
   }
 
   /** By the priorities, as an operator does it. */
-  private void moveTo(Member member) {
-    for (Member each : cluster.members()) {
+  private void moveTo(DaemonMember member) {
+    for (DaemonMember each : cluster.members()) {
       balancers.configure(each, each == member ? 103 : 50);
       balancers.keepalived(each).reload();
     }
     cluster.awaitThat(
         "the address on " + member.name(),
-        () -> balancers.holders(cluster.members()).equals(List.of(member)));
+        () -> balancers.vipHolders(cluster.members()).equals(List.of(member)));
   }
 
-  private void awaitKnown(Member member, String vip) {
+  private void awaitKnown(DaemonMember member, String vip) {
     cluster.awaitThat(
         member.name() + " knows that the address is " + vip,
         () ->
@@ -233,35 +233,35 @@ class KeepalivedTest {
   /** By {@code vrrp_track_process}: what the daemon left in its track file is not believed. */
   @Test
   @Tag("long")
-  void aDaemonThatIsKilledAloneLosesTheAddressThoughNobodyResetsItsTrackFile() throws Exception {
-    Member master = start("vip-follows-leader.conf", "promotion.gate = strict");
+  void killedDaemonLosesVipDespiteStaleTrackFile() throws Exception {
+    DaemonMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
     master.kill();
     cluster.awaitThat("no address on it", () -> !balancers.holdsVip(master));
-    assertThat(VipObserver.track(master)).as("what kill -9 leaves").isEqualTo(100);
-    Member heir = balancers.awaitMaster();
+    assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
+    DaemonMember heir = balancers.awaitMaster();
     assertThat(heir).isNotSameAs(master);
     assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
-    assertThat(balancers.keepalived(master).said()).contains("Quorum lost for tracked process");
+    assertThat(balancers.keepalived(master).readLog()).contains("Quorum lost for tracked process");
   }
 
   @Test
   @Tag("long")
-  void aDaemonThatIsKilledAloneLosesTheAddressToTheNextLeader() throws Exception {
-    Member master = start("vip-follows-leader.conf", "promotion.gate = strict");
+  void vipMovesToNextLeaderAfterDaemonIsKilled() throws Exception {
+    DaemonMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
     master.kill();
-    List<Member> others = new ArrayList<>(cluster.members());
+    List<DaemonMember> others = new ArrayList<>(cluster.members());
     others.remove(master);
-    Member heir =
+    DaemonMember heir =
         cluster.await(
             "a balancer that is ready",
-            () -> others.stream().filter(one -> VipObserver.track(one) == 100).findFirst());
-    assertThat(VipObserver.track(master)).as("what kill -9 leaves").isEqualTo(100);
-    balancers.afterItsEnd(master);
-    assertThat(VipObserver.track(master)).as("with a strict gate").isEqualTo(-254);
+            () -> others.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
+    assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
+    balancers.runExecStopPost(master);
+    assertThat(VipObserver.readTrackFile(master)).as("with a strict gate").isEqualTo(-254);
     cluster.awaitThat(
         "the address on the next leader alone",
-        () -> balancers.holders(cluster.members()).equals(List.of(heir)));
-    cluster.awaitThat("it collects", () -> VipCluster.ingests(heir));
+        () -> balancers.vipHolders(cluster.members()).equals(List.of(heir)));
+    cluster.awaitThat("it collects", () -> VipCluster.isIngesting(heir));
     assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
   }
 }

@@ -38,38 +38,39 @@ class KeepalivedUnderLoadTest {
   }
 
   @Test
-  void theAddressMovesOnceInEachRound() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    assumeTrue(KeepalivedProcess.installed(), "there is a keepalived");
-    try (LoneKeepaliveds balancers = new LoneKeepaliveds(dir, "vip-follows-leader.conf", 3)) {
+  void vipMovesExactlyOncePerRoundUnderCpuLoad() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
+    try (KeepalivedOnlyCluster balancers =
+        new KeepalivedOnlyCluster(dir, "vip-follows-leader.conf", 3)) {
       for (int i = 0; i < LOAD; i++) {
         load.add(new ProcessBuilder("nice", "-n", "19", "sh", "-c", "while :; do :; done").start());
       }
-      balancers.host(0).tell(100);
-      balancers.awaitAddress(balancers.host(0));
-      rounds(balancers);
+      balancers.host(0).writeTrackFile(100);
+      balancers.awaitVipOn(balancers.host(0));
+      runRounds(balancers);
     }
   }
 
-  private static void rounds(LoneKeepaliveds balancers) throws IOException {
-    Pauses moves = new Pauses();
+  private static void runRounds(KeepalivedOnlyCluster balancers) throws IOException {
+    PauseDurations moves = new PauseDurations();
     for (int round = 1; round <= ROUNDS; round++) {
-      LoneKeepaliveds.Host next = balancers.host(round % 3);
+      KeepalivedOnlyCluster.Host next = balancers.host(round % 3);
       final long since = System.nanoTime();
-      balancers.host((round - 1) % 3).tell(-254);
-      next.tell(100);
-      balancers.awaitAddress(next);
+      balancers.host((round - 1) % 3).writeTrackFile(-254);
+      next.writeTrackFile(100);
+      balancers.awaitVipOn(next);
       moves.add(since, System.nanoTime());
       // So long it would take to be taken away again.
-      await().during(Duration.ofSeconds(2)).atMost(Duration.ofMinutes(1)).until(next::hasAddress);
-      assertThat(balancers.masters()).as("round %d", round).isEqualTo(round + 1);
+      await().during(Duration.ofSeconds(2)).atMost(Duration.ofMinutes(1)).until(next::holdsVip);
+      assertThat(balancers.countMasterTransitions()).as("round %d", round).isEqualTo(round + 1);
     }
     log.info(
         "{} rounds at a load of {}: {}; a Pound was taken for hanging {} times",
         ROUNDS,
         Files.readString(Path.of("/proc/loadavg")).strip(),
         moves,
-        balancers.count("pound_answers\\) (failed|timed)"));
-    assertThat(balancers.count("due to signal")).isZero();
+        balancers.countLogMatches("pound_answers\\) (failed|timed)"));
+    assertThat(balancers.countLogMatches("due to signal")).isZero();
   }
 }

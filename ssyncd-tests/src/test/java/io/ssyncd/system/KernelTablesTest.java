@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -35,26 +35,27 @@ class KernelTablesTest {
 
   @TempDir static Path dir;
   private static BalancerNetwork network;
-  private static Cluster cluster;
-  private Member leader;
+  private static DaemonCluster cluster;
+  private DaemonMember leader;
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
-      balancer.recentTable("T4", false);
-      balancer.recentTable("T6", true);
+      balancer.createRecentTable("T4", false);
+      balancer.createRecentTable("T6", true);
     }
-    cluster = ClusterSpec.in(dir).writtenOnPromotion().on(network.hosts()).recent().build();
+    cluster =
+        ClusterSpec.in(dir).disableStandbySync().onHosts(network.hosts()).enableRecent().build();
   }
 
   /** All daemons run, and no table holds anything. */
   @BeforeEach
   void clear() {
     leader = cluster.start().awaitLeader();
-    cluster.awaitEqual();
-    leader.ctl("clear", "recent").ok();
+    cluster.awaitConvergence();
+    leader.runCtl("clear", "recent").assertSuccess();
     cluster.awaitCount("recent", "T4", 0);
     cluster.awaitCount("recent", "T6", 0);
     for (String table : List.of("T4", "T6")) {
@@ -77,14 +78,14 @@ class KernelTablesTest {
   }
 
   @Test
-  void entriesOfPacketsAndOfProgramsAreInTheNextLeadersKernel() throws Exception {
+  void entriesAddedByPacketsOrProcWritesReachTheNewLeadersKernel() throws Exception {
     NetworkNamespace kernel = network.of(leader);
-    kernel.address("198.51.100.7");
-    kernel.address("2001:db8::7");
-    kernel.packets("198.51.100.7", 2);
-    kernel.packets("2001:db8::7", 1);
+    kernel.addAddress("198.51.100.7");
+    kernel.addAddress("2001:db8::7");
+    kernel.sendPackets("198.51.100.7", 2);
+    kernel.sendPackets("2001:db8::7", 1);
     for (int i = 1; i <= MANY; i++) {
-      Files.writeString(kernel.recentTables().resolve("T4"), "+203.0.113." + i);
+      Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+203.0.113." + i);
     }
     cluster.awaitCount("recent", "T4", MANY + 1);
     cluster.awaitCount("recent", "T6", 1);
@@ -92,26 +93,27 @@ class KernelTablesTest {
 
     leader.kill();
 
-    Member heir = cluster.awaitLeader();
-    NetworkNamespace heirs = network.of(heir);
-    assertThat(addresses(heirs, "T4")).containsExactlyInAnyOrderElementsOf(v4);
-    assertThat(addresses(heirs, "T6")).containsExactly("2001:0db8:0000:0000:0000:0000:0000:0007");
-    assertThat(heir.status().orElseThrow().path("state").asText()).isEqualTo("INGESTING");
+    DaemonMember successor = cluster.awaitLeader();
+    NetworkNamespace successorKernel = network.of(successor);
+    assertThat(addresses(successorKernel, "T4")).containsExactlyInAnyOrderElementsOf(v4);
+    assertThat(addresses(successorKernel, "T6"))
+        .containsExactly("2001:0db8:0000:0000:0000:0000:0000:0007");
+    assertThat(successor.status().orElseThrow().path("state").asText()).isEqualTo("INGESTING");
     cluster.awaitCount("recent", "T4", MANY + 1);
-    Files.writeString(heirs.recentTables().resolve("T4"), "+203.0.113.200");
+    Files.writeString(successorKernel.recentTablesDirectory().resolve("T4"), "+203.0.113.200");
     cluster.awaitCount("recent", "T4", MANY + 2);
   }
 
   @Test
-  void defect6_writeRecentOnAStockKernelNeverEmptiesATable() throws Exception {
-    Files.writeString(network.of(leader).recentTables().resolve("T4"), "+203.0.113.1");
+  void writeRecentOnStockKernelKeepsExistingEntries() throws Exception {
+    Files.writeString(network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.1");
     cluster.awaitCount("recent", "T4", 1);
-    Member follower = cluster.followers().get(0);
+    DaemonMember follower = cluster.followers().get(0);
     NetworkNamespace kernel = network.of(follower);
-    Files.writeString(kernel.recentTables().resolve("T4"), "+192.0.2.99");
-    Files.writeString(kernel.recentTables().resolve("T6"), "+2001:db8::99");
+    Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+192.0.2.99");
+    Files.writeString(kernel.recentTablesDirectory().resolve("T6"), "+2001:db8::99");
 
-    Command.Result answer = follower.ctl("write", "recent").ok();
+    ExternalCommand.Result answer = follower.runCtl("write", "recent").assertSuccess();
 
     assertThat(answer.out()).isEqualTo("writing datarecent data written correclty\n");
     assertThat(addresses(kernel, "T4")).contains("203.0.113.1", "192.0.2.99");
@@ -120,21 +122,26 @@ class KernelTablesTest {
 
   /** An entry taken out and one put in. */
   @Test
-  void anOperatorsChangeInAFollowersKernelIsSeenByADryRunAndRepairedByAWrite() throws Exception {
+  void dryRunReportsAndWriteRestoresEntryDeletedFromFollowerKernel() throws Exception {
     for (int i = 1; i <= MANY; i++) {
-      Files.writeString(network.of(leader).recentTables().resolve("T4"), "+203.0.113." + i + "\n");
+      Files.writeString(
+          network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113." + i + "\n");
     }
     cluster.awaitCount("recent", "T4", MANY);
-    Member follower = cluster.followers().get(0);
-    follower.ctl("write", "recent").ok();
-    Path table = network.of(follower).recentTables().resolve("T4");
+    DaemonMember follower = cluster.followers().get(0);
+    follower.runCtl("write", "recent").assertSuccess();
+    Path table = network.of(follower).recentTablesDirectory().resolve("T4");
     Files.writeString(table, "-203.0.113.7\n");
     Files.writeString(table, "+192.0.2.99\n");
 
-    JsonNode dry = t4(follower.ctl("-o", "json", "write", "--dry-run", "recent").ok());
+    JsonNode dry =
+        reportForTableT4(
+            follower.runCtl("-o", "json", "write", "--dry-run", "recent").assertSuccess());
     assertThat(addresses(network.of(follower), "T4")).doesNotContain("203.0.113.7");
-    JsonNode written = t4(follower.ctl("-o", "json", "write", "recent").ok());
-    JsonNode again = t4(follower.ctl("-o", "json", "write", "recent").ok());
+    JsonNode written =
+        reportForTableT4(follower.runCtl("-o", "json", "write", "recent").assertSuccess());
+    JsonNode again =
+        reportForTableT4(follower.runCtl("-o", "json", "write", "recent").assertSuccess());
 
     assertThat(dry.path("applied").asInt()).isEqualTo(1);
     assertThat(dry.path("unchanged").asInt()).isEqualTo(MANY - 1);
@@ -149,7 +156,7 @@ class KernelTablesTest {
     assertThat(again.path("removed").asInt()).isZero();
   }
 
-  private static JsonNode t4(Command.Result answer) throws IOException {
+  private static JsonNode reportForTableT4(ExternalCommand.Result answer) throws IOException {
     for (JsonNode scope : JSON.readTree(answer.out()).path("scopes")) {
       if (scope.path("scope").asText().equals("T4")) {
         return scope;
@@ -159,16 +166,17 @@ class KernelTablesTest {
   }
 
   @Test
-  void aTableThatNoRuleMakesIsNamedAndTheOthersAreWritten() throws Exception {
-    Member follower = cluster.followers().get(0);
-    network.of(leader).recentTable("OnlyHere", false);
-    Files.writeString(network.of(leader).recentTables().resolve("OnlyHere"), "+203.0.113.1");
-    Files.writeString(network.of(leader).recentTables().resolve("T4"), "+203.0.113.2");
+  void writeReportsMissingKernelTableAndWritesTheOtherTables() throws Exception {
+    DaemonMember follower = cluster.followers().get(0);
+    network.of(leader).createRecentTable("OnlyHere", false);
+    Files.writeString(
+        network.of(leader).recentTablesDirectory().resolve("OnlyHere"), "+203.0.113.1");
+    Files.writeString(network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.2");
     cluster.awaitCount("recent", "OnlyHere", 1);
     cluster.awaitCount("recent", "T4", 1);
 
-    Command.Result text = follower.ctl("write", "recent");
-    Command.Result json = follower.ctl("-o", "json", "write", "recent");
+    ExternalCommand.Result text = follower.runCtl("write", "recent");
+    ExternalCommand.Result json = follower.runCtl("-o", "json", "write", "recent");
 
     assertThat(text.exit()).isEqualTo(65);
     assertThat(text.out()).isEqualTo("writing dataerror writing recent data\n");
@@ -184,18 +192,18 @@ class KernelTablesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void afterAClearNobodysCountComesBack(boolean onTheLeader) throws Exception {
+  void clearedHitCountsDoNotReappear(boolean onTheLeader) throws Exception {
     NetworkNamespace kernel = network.of(leader);
-    kernel.address("198.51.100.7");
-    kernel.packets("198.51.100.7", 5);
+    kernel.addAddress("198.51.100.7");
+    kernel.sendPackets("198.51.100.7", 5);
     cluster.awaitCount("recent", "T4", 1);
-    Member follower = cluster.followers().get(0);
-    follower.ctl("write", "recent").ok();
+    DaemonMember follower = cluster.followers().get(0);
+    follower.runCtl("write", "recent").assertSuccess();
 
-    Command.Result answer =
+    ExternalCommand.Result answer =
         onTheLeader
-            ? leader.ctl("clear", "recent", "table", "T4").ok()
-            : follower.ctl("clear", "recent").ok();
+            ? leader.runCtl("clear", "recent", "table", "T4").assertSuccess()
+            : follower.runCtl("clear", "recent").assertSuccess();
 
     assertThat(answer.err()).contains("table T4: 1 entries removed");
     cluster.awaitThat(
@@ -205,25 +213,26 @@ class KernelTablesTest {
                 .allMatch(balancer -> addresses(balancer, "T4").isEmpty()));
     cluster.awaitCount("recent", "T4", 0);
 
-    kernel.packets("198.51.100.7", 1);
+    kernel.sendPackets("198.51.100.7", 1);
     cluster.awaitCount("recent", "T4", 1);
-    assertThat(hits(follower)).isEqualTo(1);
+    assertThat(hitCount(follower)).isEqualTo(1);
 
     leader.kill();
-    Member heir = cluster.awaitLeader();
+    DaemonMember successor = cluster.awaitLeader();
     cluster.awaitCount("recent", "T4", 1);
-    assertThat(hits(heir)).isEqualTo(1);
+    assertThat(hitCount(successor)).isEqualTo(1);
   }
 
   /** Of the one entry that there is. */
-  private static int hits(Member member) throws IOException {
-    JsonNode shown = JSON.readTree(member.ctl("-o", "json", "show", "recent").ok().out());
+  private static int hitCount(DaemonMember member) throws IOException {
+    JsonNode shown =
+        JSON.readTree(member.runCtl("-o", "json", "show", "recent").assertSuccess().out());
     return shown.findValue("stampsMs").size();
   }
 
   private static List<String> addresses(NetworkNamespace kernel, String table) {
     try {
-      return Files.readAllLines(kernel.recentTables().resolve(table)).stream()
+      return Files.readAllLines(kernel.recentTablesDirectory().resolve(table)).stream()
           .map(row -> row.split(" ")[0].substring("src=".length()))
           .toList();
     } catch (IOException e) {

@@ -2,11 +2,11 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,33 +27,33 @@ class KeyFileTest {
   @TempDir Path dir;
 
   @Test
-  void aClusterThatRunsGetsAKeyMemberByMemberTheLeaderLast() throws IOException {
+  void sharedKeyCanBeEnabledByRollingRestartWithTheLeaderLast() throws IOException {
     Path key = Files.writeString(dir.resolve("cluster.key"), "0123456789abcdef".repeat(4));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
-    try (Cluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", SESSIONS);
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
 
-      List<Member> order = new ArrayList<>(cluster.followers());
+      List<DaemonMember> order = new ArrayList<>(cluster.followers());
       order.add(leader);
-      for (Member member : order) {
+      for (DaemonMember member : order) {
         Files.writeString(
             member.config(),
             Files.readString(member.config()) + "ssyncd.cluster.key-file = \"" + key + "\"\n");
-        assertThat(check(member).exit()).isZero();
+        assertThat(checkConfig(member).exit()).isZero();
         member.stop();
         member.start();
         cluster.awaitThat(member.name() + " answers", () -> member.status().isPresent());
       }
 
-      Member next = cluster.awaitLeader();
+      DaemonMember next = cluster.awaitLeader();
       cluster.awaitSessions("f1", SESSIONS);
-      next.pound("f1").traffic("after-", SESSIONS);
+      next.pound("f1").generateTraffic("after-", SESSIONS);
       cluster.awaitSessions("f1", 2 * SESSIONS);
 
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
-      assertThat(check(next).err()).contains("ssyncd.cluster.key-file").contains("chmod 600");
+      assertThat(checkConfig(next).err()).contains("ssyncd.cluster.key-file").contains("chmod 600");
       next.reconfigure("ssyncd.cluster.key-file", "# ");
       next.stop();
       next.start();
@@ -65,10 +65,10 @@ class KeyFileTest {
     }
   }
 
-  private static Command.Result check(Member member) {
-    return Command.run(
+  private static ExternalCommand.Result checkConfig(DaemonMember member) {
+    return ExternalCommand.run(
         List.of(
-            Distribution.built().ssyncd().toString(),
+            Distribution.currentBuild().ssyncd().toString(),
             "--check",
             "--config",
             member.config().toString()));

@@ -1,6 +1,6 @@
 package io.ssyncd.system;
 
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -13,94 +13,95 @@ import org.slf4j.LoggerFactory;
  * {@code kill -9} of each role while clients come, round after round, with the time-outs, the syncs
  * and the JVM of the distribution: the leader, a follower, both followers one after the other. The
  * Pound beside the daemon dies too: one that lives on may be deaf from then on, see {@link
- * DeafPoundTest}.
+ * PoundWithoutEventsTest}.
  */
 @Tag("long")
-class KillRoundsTest extends UnderLoad {
+class KillRoundsTest extends LoadedClusterFixture {
   private static final Logger log = LoggerFactory.getLogger(KillRoundsTest.class);
-  private static final int SOME = 50;
+  private static final int SESSIONS_PER_STEP = 50;
 
   /** By hand: {@code -Dssyncd.tests=soak -Dtest=KillRoundsTest -Dssyncd.rounds=10}. */
-  private static final int MANY = Integer.getInteger("ssyncd.rounds", 50);
+  private static final int SOAK_ROUNDS = Integer.getInteger("ssyncd.rounds", 50);
 
-  private final Pauses withoutAFollower = new Pauses();
+  private final PauseDurations followerLossPauses = new PauseDurations();
 
   @Test
-  void nothingAcknowledgedIsLostWhenEachRoleDiesOnce() {
-    rounds(1);
+  void acknowledgedSessionsSurviveKillingLeaderAndFollowersOnce() {
+    runRounds(1);
   }
 
   @Test
   @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void nothingAcknowledgedIsLostInThreeRounds() {
-    rounds(3);
+  void acknowledgedSessionsSurviveThreeRoundsOfKills() {
+    runRounds(3);
   }
 
   @Test
   @Tag("soak")
   @Timeout(value = 2, unit = TimeUnit.HOURS)
-  void nothingAcknowledgedIsLostInManyRounds() {
-    rounds(MANY);
+  void acknowledgedSessionsSurviveManyRoundsOfKills() {
+    runRounds(SOAK_ROUNDS);
   }
 
-  private void rounds(int rounds) {
+  private void runRounds(int rounds) {
     for (int round = 1; round <= rounds; round++) {
-      theLeaderDies(underLoad());
+      killLeader(startTrafficAndAwaitLeader());
       heal();
-      aFollowerDies(underLoad());
+      killOneFollower(startTrafficAndAwaitLeader());
       heal();
-      bothFollowersDie(underLoad());
+      killBothFollowers(startTrafficAndAwaitLeader());
       heal();
       log.info("round {}: {} sessions acknowledged, none lost", round, acknowledged.count());
     }
     log.info("kill -9 of the leader to the first session of the next: {}", pauses);
-    log.info("kill -9 of a follower to the next session: {}", withoutAFollower);
+    log.info("kill -9 of a follower to the next session: {}", followerLossPauses);
   }
 
   /** The leader, once it has acknowledged some of the clients that come. */
-  private Member underLoad() {
-    Member leader = cluster.awaitLeader();
+  private DaemonMember startTrafficAndAwaitLeader() {
+    DaemonMember leader = cluster.awaitLeader();
     acknowledged.watch(cluster);
-    clients.come();
-    awaitMore(leader, 0);
+    clients.start();
+    awaitMoreAcknowledged(leader, 0);
     return leader;
   }
 
-  private void awaitMore(Member leader, long than) {
+  private void awaitMoreAcknowledged(DaemonMember leader, long baseline) {
     cluster.awaitThat(
-        SOME + " more clients of " + leader.name() + " acknowledged",
-        () -> acknowledged.count(clients.at(leader)) >= than + SOME);
+        SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
+        () -> acknowledged.count(clients.keyPrefix(leader)) >= baseline + SESSIONS_PER_STEP);
   }
 
   private void heal() {
-    clients.leave();
+    clients.stop();
     cluster.startPounds().start();
-    Healed.check(cluster, acknowledged, clients);
+    RecoveryAssertions.check(cluster, acknowledged, clients);
   }
 
-  private void theLeaderDies(Member leader) {
-    List<Member> followers = cluster.followers();
+  private void killLeader(DaemonMember leader) {
+    List<DaemonMember> followers = cluster.followers();
     long killed = System.nanoTime();
     leader.losePower();
-    pauses.add(killed, firstAcknowledged(followers));
+    pauses.add(killed, awaitFirstAcknowledgedNanos(followers));
   }
 
-  private void aFollowerDies(Member leader) {
-    Member follower = cluster.followers().get(0);
+  private void killOneFollower(DaemonMember leader) {
+    DaemonMember follower = cluster.followers().get(0);
     long killed = System.nanoTime();
     follower.losePower();
-    long before = acknowledged.count(clients.at(leader));
+    long before = acknowledged.count(clients.keyPrefix(leader));
     cluster.awaitThat(
-        "another client acknowledged", () -> acknowledged.count(clients.at(leader)) > before);
-    withoutAFollower.add(killed, System.nanoTime());
-    awaitMore(leader, before);
+        "another client acknowledged",
+        () -> acknowledged.count(clients.keyPrefix(leader)) > before);
+    followerLossPauses.add(killed, System.nanoTime());
+    awaitMoreAcknowledged(leader, before);
   }
 
-  private void bothFollowersDie(Member leader) {
-    List<Member> followers = cluster.followers();
+  private void killBothFollowers(DaemonMember leader) {
+    List<DaemonMember> followers = cluster.followers();
     followers.get(0).losePower();
-    awaitMore(leader, acknowledged.count(clients.at(leader)));
+    awaitMoreAcknowledged(leader, acknowledged.count(clients.keyPrefix(leader)));
     followers.get(1).losePower();
     cluster.await(
         "the leader says that it is alone and does not ingest",

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -22,45 +22,46 @@ class KilledLeaderTest {
   @TempDir Path dir;
 
   @Test
-  void tenThousandSessionsAreInAFollowersPoundByteForByte() {
-    try (Cluster cluster =
+  void newLeadersPoundHoldsAllTenThousandSessionsAfterFailover() {
+    try (DaemonCluster cluster =
         ClusterSpec.in(dir)
             .defaultElectionTimeout()
             .farm("f1", Farms.THREE_SERVICES)
             .environment("SSYNCD_JAVA_OPTS", "")
             .build()) {
       cluster.startPounds().start();
-      Member leader = cluster.awaitLeader();
-      leader.pound("f1").traffic("client-", SESSIONS);
+      DaemonMember leader = cluster.awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
       List<String> before = leader.pound("f1").sessions();
 
       final long killed = System.nanoTime();
       leader.kill();
       leader.pound("f1").kill();
-      Member heir = cluster.awaitLeader();
+      DaemonMember successor = cluster.awaitLeader();
       cluster.awaitThat(
-          SESSIONS + " sessions in its Pound", () -> heir.pound("f1").count() >= SESSIONS);
+          SESSIONS + " sessions in its Pound",
+          () -> successor.pound("f1").sessionCount() >= SESSIONS);
       log.info(
           "kill -9 to {} sessions in the Pound of {}: {} ms",
           SESSIONS,
-          heir.name(),
+          successor.name(),
           (System.nanoTime() - killed) / 1_000_000);
 
-      assertThat(heir.pound("f1").sessions()).isEqualTo(before);
+      assertThat(successor.pound("f1").sessions()).isEqualTo(before);
       cluster.awaitSessions("f1", SESSIONS);
-      assertThat(heir.ctl("show", "mode").out()).isEqualTo("master\n");
-      theOldLeaderComesBackAsAFollower(cluster, leader);
+      assertThat(successor.runCtl("show", "mode").out()).isEqualTo("master\n");
+      assertOldLeaderRejoinsAsFollower(cluster, leader);
     }
   }
 
-  private static void theOldLeaderComesBackAsAFollower(Cluster cluster, Member old) {
+  private static void assertOldLeaderRejoinsAsFollower(DaemonCluster cluster, DaemonMember old) {
     old.pound("f1").start();
     old.start();
     cluster.await(
         "the old leader follows",
         () -> old.status().filter(s -> s.path("role").asText().equals("follower")));
     cluster.awaitSessions("f1", SESSIONS);
-    assertThat(old.ctl("show", "mode").out()).isEqualTo("backup\n");
+    assertThat(old.runCtl("show", "mode").out()).isEqualTo("backup\n");
   }
 }

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -24,14 +24,14 @@ class LeaderRoundsTest {
   @TempDir Path dir;
 
   @Test
-  void whatAllHeldBeforeAnyKillIsInTheLastLeadersPound() {
-    try (Cluster cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build()) {
+  void replicatedSessionsSurviveRepeatedLeaderKills() {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build()) {
       cluster.startPounds().start();
       Set<String> kept = new HashSet<>();
       for (int round = 0; round < ROUNDS; round++) {
-        Member leader = cluster.awaitLeader();
-        leader.pound("f1").traffic("round-" + round + "-", SESSIONS);
-        cluster.awaitEqual();
+        DaemonMember leader = cluster.awaitLeader();
+        leader.pound("f1").generateTraffic("round-" + round + "-", SESSIONS);
+        cluster.awaitConvergence();
         cluster.awaitThat(
             "all of this round is held",
             () ->
@@ -43,17 +43,17 @@ class LeaderRoundsTest {
         leader.kill();
         leader.pound("f1").kill();
 
-        Member heir = cluster.awaitLeader();
-        assertThat(keys(heir)).as("round %d", round).containsAll(kept);
+        DaemonMember successor = cluster.awaitLeader();
+        assertThat(keys(successor)).as("round %d", round).containsAll(kept);
         leader.pound("f1").start();
         leader.start();
-        cluster.awaitEqual();
+        cluster.awaitConvergence();
       }
     }
   }
 
   /** Without last access, which live traffic moves on. */
-  private static List<String> keys(Member member) {
+  private static List<String> keys(DaemonMember member) {
     return member.pound("f1").sessions().stream()
         .map(line -> line.substring(0, line.lastIndexOf(' ')))
         .toList();

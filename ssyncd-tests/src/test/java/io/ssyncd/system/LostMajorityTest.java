@@ -4,9 +4,9 @@ import static java.util.concurrent.CompletableFuture.supplyAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -21,12 +21,12 @@ class LostMajorityTest {
   @TempDir Path dir;
 
   @Test
-  void aLeaderWithoutAMajorityStopsCollectingAndWhatItsPoundLearnedMeanwhileIsKept() {
-    try (Cluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("before-", 100);
+  void leaderWithoutQuorumStopsIngestingAndReplicatesNewSessionsAfterRecovery() {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("before-", 100);
       cluster.awaitSessions("f1", 100);
-      List<Member> followers = cluster.followers();
+      List<DaemonMember> followers = cluster.followers();
 
       followers.forEach(follower -> follower.daemon().suspend());
       try {
@@ -40,12 +40,12 @@ class LostMajorityTest {
                     .status()
                     .filter(s -> !s.path("state").asText().equals("INGESTING"))
                     .isPresent());
-        assertThat(leader.ctl("health").exit()).isEqualTo(2);
+        assertThat(leader.runCtl("health").exit()).isEqualTo(2);
         JsonNode status = leader.status().orElseThrow();
         assertThat(status.path("warnings").findValuesAsText("code")).contains("no-quorum");
-        leader.pound("f1").traffic("meanwhile-", 50);
-        var written = supplyAsync(() -> leader.ctl("write", "http"));
-        assertThat(leader.ctl("digest").exit()).as("a comparison has no barrier").isEqualTo(75);
+        leader.pound("f1").generateTraffic("meanwhile-", 50);
+        var written = supplyAsync(() -> leader.runCtl("write", "http"));
+        assertThat(leader.runCtl("digest").exit()).as("a comparison has no barrier").isEqualTo(75);
         assertThat(written.join().exit()).as("nor has a write").isEqualTo(75);
         assertThat(leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
             .isEqualTo(100);
@@ -53,13 +53,13 @@ class LostMajorityTest {
         followers.forEach(follower -> follower.daemon().resume());
       }
 
-      Member next = cluster.awaitLeader();
+      DaemonMember next = cluster.awaitLeader();
       if (next != leader) {
-        leader.ctl("switch", "master").ok();
+        leader.runCtl("switch", "master").assertSuccess();
         assertThat(cluster.awaitLeader()).isSameAs(leader);
       }
       cluster.awaitSessions("f1", 150);
-      assertThat(leader.ctl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exit()).isZero();
     }
   }
 }

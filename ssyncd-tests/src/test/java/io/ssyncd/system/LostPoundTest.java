@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -22,9 +22,9 @@ class LostPoundTest {
   private static final int SESSIONS = 1_000;
 
   @TempDir static Path dir;
-  private static Cluster cluster;
-  private static int held;
-  private Member leader;
+  private static DaemonCluster cluster;
+  private static int expectedSessions;
+  private DaemonMember leader;
 
   @BeforeAll
   static void start() {
@@ -33,15 +33,15 @@ class LostPoundTest {
             .farm("f1", Farms.THREE_SERVICES)
             .farm("f2", Farms.THREE_SERVICES)
             .build();
-    Member leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic("client-", SESSIONS);
-    held = SESSIONS;
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("client-", SESSIONS);
+    expectedSessions = SESSIONS;
   }
 
   @BeforeEach
-  void allAreEqual() {
+  void awaitConvergence() {
     leader = cluster.awaitLeader();
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessions("f1", expectedSessions);
   }
 
   @AfterAll
@@ -50,7 +50,7 @@ class LostPoundTest {
   }
 
   @Test
-  void defect2And11_theLeadersPoundIsRestartedAndGetsItsSessionsBack() {
+  void restoresSessionsIntoTheLeadersRestartedPound() {
     List<String> before = leader.pound("f1").sessions();
 
     // All: leadership would go where one lives.
@@ -58,35 +58,37 @@ class LostPoundTest {
     cluster.awaitThat(
         "the leader says that its Pound is away",
         () -> leader.status().filter(s -> !connected(s)).isPresent());
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessions("f1", expectedSessions);
     leader.pound("f1").start();
 
-    cluster.awaitThat("the new Pound holds all", () -> leader.pound("f1").count() >= held);
+    cluster.awaitThat(
+        "the new Pound holds all", () -> leader.pound("f1").sessionCount() >= expectedSessions);
     assertThat(leader.pound("f1").sessions()).isEqualTo(before);
-    leader.pound("f1").traffic("after-", 10);
-    held += 10;
-    cluster.awaitSessions("f1", held);
+    leader.pound("f1").generateTraffic("after-", 10);
+    expectedSessions += 10;
+    cluster.awaitSessions("f1", expectedSessions);
     assertThat(cluster.awaitLeader()).isSameAs(leader);
     cluster.startPounds();
   }
 
   @Test
-  void defect2_aFreshPoundOnEveryNodeAndAllDaemonsRestartedIsWrittenBack() {
+  void restoresSessionsAfterAllPoundsAndDaemonsRestart() {
     List<String> before = leader.pound("f1").sessions();
     cluster.members().forEach(member -> member.pound("f1").kill());
     cluster.killAll();
 
     cluster.startPounds().start();
 
-    Member now = cluster.awaitLeader();
-    cluster.awaitThat("the leader's Pound holds all", () -> now.pound("f1").count() >= held);
+    DaemonMember now = cluster.awaitLeader();
+    cluster.awaitThat(
+        "the leader's Pound holds all", () -> now.pound("f1").sessionCount() >= expectedSessions);
     assertThat(now.pound("f1").sessions()).isEqualTo(before);
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessions("f1", expectedSessions);
   }
 
   /** 31 sessions, of which 2 arrived. */
   @Test
-  void defect1_theFirstSessionOfANewServiceLeavesTheOthersAlone() {
+  void firstSessionOfAServiceDoesNotDeleteSessionsOfOtherServices() {
     for (int i = 0; i < 30; i++) {
       leader.pound("f2").command("request 0/0 of-service-0-" + i);
     }

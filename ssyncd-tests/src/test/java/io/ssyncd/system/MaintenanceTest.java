@@ -2,10 +2,10 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -22,39 +22,39 @@ class MaintenanceTest {
   @TempDir Path dir;
 
   @Test
-  void aLeaderThatIsTakenOutOfServiceFollowsUntilItIsPutBack() {
-    try (Cluster cluster = ClusterSpec.in(dir).farm("shop", Farms.ONE_SERVICE).build()) {
-      Member out = cluster.startPounds().start().awaitLeader();
-      out.pound("shop").traffic("client-", 20);
+  void leaderInMaintenanceModeStaysFollowerUntilMaintenanceEnds() {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("shop", Farms.ONE_SERVICE).build()) {
+      DaemonMember out = cluster.startPounds().start().awaitLeader();
+      out.pound("shop").generateTraffic("client-", 20);
       cluster.awaitSessions("shop", 20);
 
-      Command.Result taken = out.ctl("maintenance", "on").ok();
-      Member next = cluster.awaitLeader();
+      ExternalCommand.Result taken = out.runCtl("maintenance", "on").assertSuccess();
+      DaemonMember next = cluster.awaitLeader();
       assertThat(next).isNotSameAs(out);
       assertThat(taken.out()).startsWith(next.name() + " is serving.");
       cluster.awaitThat("keepalived is told", () -> read(out.trackFile()).equals("-254"));
-      for (Member each : cluster.members()) {
-        cluster.awaitThat(each.name() + " says so", () -> each.warns("out-of-service"));
+      for (DaemonMember each : cluster.members()) {
+        cluster.awaitThat(each.name() + " says so", () -> each.hasWarning("out-of-service"));
       }
-      assertThat(out.ctl("switch", "master").exit()).isEqualTo(75);
-      assertThat(out.ctl("switch", "master", "--force").exit()).isEqualTo(75);
+      assertThat(out.runCtl("switch", "master").exit()).isEqualTo(75);
+      assertThat(out.runCtl("switch", "master", "--force").exit()).isEqualTo(75);
 
       out.stop();
       out.start();
-      cluster.awaitThat("it is so after a restart", () -> out.warns("out-of-service"));
+      cluster.awaitThat("it is so after a restart", () -> out.hasWarning("out-of-service"));
       next.kill();
-      Member third = cluster.awaitLeader();
+      DaemonMember third = cluster.awaitLeader();
       assertThat(third).as("the only one that may lead").isNotSameAs(out);
-      third.pound("shop").traffic("later-", 10);
+      third.pound("shop").generateTraffic("later-", 10);
       cluster.awaitThat(
           "it replicates",
           () -> out.status().orElseThrow().at("/sessions/http/shop").asInt() == 30);
-      assertThat(third.ctl("maintenance", "on", "--timeout", "1s").exit())
+      assertThat(third.runCtl("maintenance", "on", "--timeout", "1s").exit())
           .as("nobody else may lead")
           .isEqualTo(75);
 
-      out.ctl("maintenance", "off").ok();
-      third.ctl("switch", "backup").ok();
+      out.runCtl("maintenance", "off").assertSuccess();
+      third.runCtl("switch", "backup").assertSuccess();
       assertThat(cluster.awaitLeader()).isSameAs(out);
     }
   }

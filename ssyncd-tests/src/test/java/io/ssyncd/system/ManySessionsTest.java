@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -28,22 +28,22 @@ class ManySessionsTest {
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void twoMillionSessionsFitIntoAHeapOfTwoAndAHalfGigabytes() {
-    try (Cluster cluster =
+    try (DaemonCluster cluster =
         ClusterSpec.in(dir)
             .members("lb1")
             .farm("f1", Farms.ONE_SERVICE)
             .environment("SSYNCD_JAVA_OPTS", "-Xmx2500m")
             .build()) {
-      Member node = cluster.startPounds().start().awaitLeader();
+      DaemonMember node = cluster.startPounds().start().awaitLeader();
       for (int held = STEP; held <= SESSIONS; held += STEP) {
-        node.pound("f1").traffic("upto-" + held + "-", STEP);
+        node.pound("f1").generateTraffic("upto-" + held + "-", STEP);
         cluster.awaitSessions("f1", held);
       }
       log.info("{} sessions: {} MB resident", SESSIONS, node.daemon().residentKb() / 1000);
       node.stop();
       node.start();
       cluster.awaitSessions("f1", SESSIONS);
-      assertThat(node.alive()).isTrue();
+      assertThat(node.isAlive()).isTrue();
     }
   }
 }

@@ -3,9 +3,9 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
 import java.net.URI;
@@ -43,7 +43,7 @@ class MetricsPageTest {
     return names;
   }
 
-  private static Set<String> page() throws IOException {
+  private static Set<String> documentedMetrics() throws IOException {
     return names(Files.readString(TOP.resolve("docs/reference/metrics.md")));
   }
 
@@ -54,16 +54,16 @@ class MetricsPageTest {
         "prometheus/ssyncd.rules.test.yml",
         "grafana/ssyncd.json"
       })
-  void whatIsDeployedUsesMetricsOfThePage(String file) throws IOException {
+  void alertRulesAndDashboardUseOnlyDocumentedMetrics(String file) throws IOException {
     Set<String> used = names(Files.readString(TOP.resolve("deploy").resolve(file)));
 
     assertThat(used).isNotEmpty();
-    assertThat(page()).containsAll(used);
+    assertThat(documentedMetrics()).containsAll(used);
   }
 
   /** Most are told only where there is something to tell, so a daemon cannot be asked for all. */
   @Test
-  void whatThePageNamesIsInTheProduct() throws IOException {
+  void everyDocumentedMetricExistsInTheSources() throws IOException {
     StringBuilder sources = new StringBuilder();
     for (String module :
         new String[] {"ssyncd-cli", "ssyncd-raft", "ssyncd-sources", "ssyncd-sinks"}) {
@@ -74,7 +74,7 @@ class MetricsPageTest {
       }
     }
 
-    for (String name : page()) {
+    for (String name : documentedMetrics()) {
       String base = name.replaceFirst("_total$", "");
       assertThat(
               sources.indexOf("\"" + base + "\"") >= 0
@@ -85,7 +85,7 @@ class MetricsPageTest {
   }
 
   @Test
-  void thePageNamesEachAlert() throws IOException {
+  void everyAlertIsDocumented() throws IOException {
     String rules = Files.readString(TOP.resolve("deploy/prometheus/ssyncd.rules.yml"));
     String manual = Files.readString(TOP.resolve("docs/reference/metrics.md"));
 
@@ -95,26 +95,28 @@ class MetricsPageTest {
   }
 
   @Test
-  void prometheusTakesTheRulesAndAlertsWhenItShould() {
-    assumeTrue(Command.find("promtool").isPresent(), "there is a promtool");
+  void alertRulesPassPromtoolCheckAndTests() {
+    assumeTrue(ExternalCommand.find("promtool").isPresent(), "there is a promtool");
     Path rules = TOP.resolve("deploy/prometheus");
 
-    Command.run(rules, List.of("promtool", "check", "rules", "ssyncd.rules.yml")).ok();
-    Command.run(rules, List.of("promtool", "test", "rules", "ssyncd.rules.test.yml")).ok();
+    ExternalCommand.run(rules, List.of("promtool", "check", "rules", "ssyncd.rules.yml"))
+        .assertSuccess();
+    ExternalCommand.run(rules, List.of("promtool", "test", "rules", "ssyncd.rules.test.yml"))
+        .assertSuccess();
   }
 
   @Test
   @Tag("long")
-  void aDaemonTellsTheMetricsOfThePage() throws IOException, InterruptedException {
+  void daemonExportsOnlyDocumentedMetrics() throws IOException, InterruptedException {
     List<Host> hosts = Host.onLoopback(1);
     String address = hosts.get(0).address() + ":7780";
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .members("lb1")
-            .on(hosts)
+            .onHosts(hosts)
             .farm("f1", Farms.ONE_SERVICE)
-            .line("metrics.listen = \"" + address + "\"");
-    try (Cluster cluster = spec.build()) {
+            .addConfigLine("metrics.listen = \"" + address + "\"");
+    try (DaemonCluster cluster = spec.build()) {
       cluster.startPounds().start().awaitLeader();
       String scraped =
           HttpClient.newHttpClient()
@@ -123,13 +125,13 @@ class MetricsPageTest {
                   BodyHandlers.ofString())
               .body();
 
-      Set<String> told = new TreeSet<>();
+      Set<String> exported = new TreeSet<>();
       scraped
           .lines()
           .filter(line -> line.startsWith("# TYPE "))
-          .forEach(line -> told.addAll(names(line)));
-      assertThat(told).contains("ssyncd_quorum", "ssyncd_feed_events_total");
-      assertThat(page()).containsAll(told);
+          .forEach(line -> exported.addAll(names(line)));
+      assertThat(exported).contains("ssyncd_quorum", "ssyncd_feed_events_total");
+      assertThat(documentedMetrics()).containsAll(exported);
     }
   }
 }

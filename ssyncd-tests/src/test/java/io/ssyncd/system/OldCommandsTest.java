@@ -3,12 +3,12 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.SessionType;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.pound.standin.SimulatorSessionType;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.StandInPound;
-import io.ssyncd.testkit.Vectors;
+import io.ssyncd.testkit.PoundSimulatorProcess;
+import io.ssyncd.testkit.ProtocolCaptures;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -54,25 +54,25 @@ class OldCommandsTest {
   @BeforeAll
   static void start() throws Exception {
     String address = Host.onLoopback(1).get(0).address();
-    if (NetworkNamespace.allowed()) {
+    if (NetworkNamespace.isPermitted()) {
       kernel = NetworkNamespace.create(); // what is cleared are its tables, not this machine's
-      host = PairHost.apart(dir.resolve("a"), kernel.name());
+      host = PairHost.inNamespace(dir.resolve("a"), kernel.name());
     } else {
-      host = PairHost.here(dir.resolve("a"));
+      host = PairHost.onLocalMachine(dir.resolve("a"));
     }
     Farm.Service service =
         new Farm.Service(
             "s0",
-            SessionType.HEADER,
+            SimulatorSessionType.HEADER,
             "X-Session",
             TTL_SECONDS,
             List.of(Farm.Backend.of("10.0.0.1", 80)));
     Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
-    StandInPound pound = host.pound(farm, "--clock", LAST_ACCESS);
+    PoundSimulatorProcess pound = host.pound(farm, "--clock", LAST_ACCESS);
     pound.command("add 0/0 alpha 0");
     List<String> args = new ArrayList<>(List.of("-M", "--bind", address));
     args.addAll(List.of(host.poundFlags()));
-    host.start(args.toArray(String[]::new)).ok();
+    host.start(args.toArray(String[]::new)).assertSuccess();
   }
 
   @AfterAll
@@ -85,7 +85,8 @@ class OldCommandsTest {
 
   private static List<Exchange> captured() throws IOException {
     List<Exchange> all = new ArrayList<>();
-    try (InputStream in = Vectors.class.getResourceAsStream("/vectors/40_ctl_protocol.txt")) {
+    try (InputStream in =
+        ProtocolCaptures.class.getResourceAsStream("/vectors/40_ctl_protocol.txt")) {
       String text = new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8);
       for (String line : text.lines().toList()) {
         Matcher captured = LINE.matcher(line);
@@ -102,11 +103,11 @@ class OldCommandsTest {
   }
 
   @Test
-  void everyCapturedCommandPrintsWhatItAlwaysDid() throws Exception {
+  void commandOutputMatchesCapturedLegacyOutput() throws Exception {
     List<Exchange> old = captured();
     List<Exchange> ours = new ArrayList<>();
     for (Exchange each : old) {
-      Command.Result answer = host.ctl(each.words().split(" "));
+      ExternalCommand.Result answer = host.ctl(each.words().split(" "));
       ours.add(new Exchange(each.words(), answer.exit(), answer.out()));
       if (each.words().equals("start http f1")) {
         host.await("the session", () -> host.sessions("f1") == 1);
@@ -157,8 +158,8 @@ class OldCommandsTest {
         "write recent table nowhere|65",
         "clear recent table nowhere|65",
       })
-  void errorsGoToStandardErrorAndIntoTheExitCode(String words, int exit) {
-    Command.Result answer = host.ctl(words.split(" "));
+  void reportsErrorsOnStderrAndInTheExitCode(String words, int exit) {
+    ExternalCommand.Result answer = host.ctl(words.split(" "));
     assertThat(answer.exit()).isEqualTo(exit);
     assertThat(answer.out()).doesNotContain("correclty").doesNotContain("removed");
     assertThat(answer.err()).isNotBlank();
@@ -166,8 +167,8 @@ class OldCommandsTest {
 
   @ParameterizedTest
   @CsvSource({"switch master", "switch master port 9999"})
-  void aMasterThatIsToBeMasterIsThat(String words) {
-    assertThat(host.ctl(words.split(" ")).ok().out()).isEmpty();
-    assertThat(host.ctl("show", "mode").ok().out()).isEqualTo("master\n");
+  void switchMasterOnTheLeaderSucceedsWithoutChange(String words) {
+    assertThat(host.ctl(words.split(" ")).assertSuccess().out()).isEmpty();
+    assertThat(host.ctl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
   }
 }

@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -33,21 +33,21 @@ class OneWayFaultTest {
 
   @TempDir Path dir;
   private BalancerNetwork network;
-  private Cluster cluster;
-  private Member leader;
-  private Member follower;
-  private Member other;
+  private DaemonCluster cluster;
+  private DaemonMember leader;
+  private DaemonMember follower;
+  private DaemonMember other;
   private String port;
   private long term;
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
-    cluster = ClusterSpec.in(dir).on(network.hosts()).defaultElectionTimeout().build();
+    cluster = ClusterSpec.in(dir).onHosts(network.hosts()).defaultElectionTimeout().build();
     cluster.start().awaitLeader();
     awaitRecovery();
-    noteRoles();
+    recordRoles();
   }
 
   @AfterEach
@@ -62,16 +62,16 @@ class OneWayFaultTest {
 
   @Test
   @Tag("long")
-  void aFollowerThatDropsIncomingConnectionsSaysSoAndDeposesNoLeader() throws Exception {
+  void followerWithBlockedInboundPortWarnsAndDoesNotDeposeTheLeader() throws Exception {
     block(follower, "input", "tcp dport " + port + " drop");
 
     assertLeaderStays();
-    cluster.awaitThat("the warning", () -> follower.warns("inbound-blocked"));
+    cluster.awaitThat("the warning", () -> follower.hasWarning("inbound-blocked"));
     assertThat(warnings(follower))
         .contains(leader.name(), other.name(), "cannot connect to this host on port " + port)
         .doesNotContain("disks");
     assertThat(warnings(leader)).contains("blocks port " + port + " in one direction");
-    assertThat(leader.warns("inbound-blocked")).isFalse();
+    assertThat(leader.hasWarning("inbound-blocked")).isFalse();
 
     unblock(follower);
     assertThat(term(leader)).isEqualTo(term);
@@ -79,48 +79,49 @@ class OneWayFaultTest {
 
   @Test
   @Tag("share-7")
-  void noOneWayFaultLeavesTheClusterWithoutItsLeader() throws Exception {
+  void clusterHasALeaderUnderEveryOneWayFirewallFault() throws Exception {
     String toPort = "tcp dport " + port;
     String fromLeader = "ip saddr " + leader.host().address();
-    survives(follower, "input", toPort + " reject with tcp reset");
-    survives(follower, "input", toPort + " reject");
-    survives(follower, "output", toPort + " drop");
-    survives(follower, "output", toPort + " reject");
-    survives(follower, "input", fromLeader + " " + toPort + " drop");
-    survives(follower, "input", fromLeader + " drop");
-    survives(follower, "input", toPort + " tcp flags & (syn|ack) == syn drop");
-    survives(leader, "input", toPort + " drop");
+    assertLeaderSurvivesRule(follower, "input", toPort + " reject with tcp reset");
+    assertLeaderSurvivesRule(follower, "input", toPort + " reject");
+    assertLeaderSurvivesRule(follower, "output", toPort + " drop");
+    assertLeaderSurvivesRule(follower, "output", toPort + " reject");
+    assertLeaderSurvivesRule(follower, "input", fromLeader + " " + toPort + " drop");
+    assertLeaderSurvivesRule(follower, "input", fromLeader + " drop");
+    assertLeaderSurvivesRule(follower, "input", toPort + " tcp flags & (syn|ack) == syn drop");
+    assertLeaderSurvivesRule(leader, "input", toPort + " drop");
 
     // The leader notices nothing of this fault, but there would be no quorum without it.
     block(follower, "input", "ip saddr " + other.host().address() + " " + toPort + " drop");
     long since = System.nanoTime();
     cluster.awaitThat("a follower sees the fault", () -> !reachesAll(other));
     log.info("a fault between followers showed after {} ms", (System.nanoTime() - since) / 1000000);
-    cluster.awaitThat("the warning", () -> follower.warns("inbound-blocked"));
+    cluster.awaitThat("the warning", () -> follower.hasWarning("inbound-blocked"));
     assertThat(warnings(follower)).contains(other.name() + " cannot connect to this host");
     unblock(follower);
     assertThat(term(leader)).isEqualTo(term);
 
-    Member mute = leader;
+    DaemonMember mute = leader;
     block(mute, "output", toPort + " drop");
     cluster.awaitThat("another member leads", () -> leads(follower) || leads(other));
     cluster.awaitThat("the old leader follows", () -> term(mute) > term && !leads(mute));
-    noteRoles();
+    recordRoles();
     assertLeaderStays();
     unblock(mute);
     assertThat(term(leader)).isEqualTo(term);
   }
 
-  private void survives(Member member, String hook, String rule) throws Exception {
+  private void assertLeaderSurvivesRule(DaemonMember member, String hook, String rule)
+      throws Exception {
     block(member, hook, rule);
     assertLeaderStays();
     unblock(member);
     assertThat(term(leader)).as("the term after %s %s", hook, rule).isEqualTo(term);
   }
 
-  private void noteRoles() {
+  private void recordRoles() {
     leader = cluster.members().stream().filter(OneWayFaultTest::leads).findFirst().orElseThrow();
-    List<Member> followers = new ArrayList<>(cluster.members());
+    List<DaemonMember> followers = new ArrayList<>(cluster.members());
     followers.remove(leader);
     follower = followers.get(0);
     other = followers.get(1);
@@ -128,55 +129,55 @@ class OneWayFaultTest {
     term = term(leader);
   }
 
-  private void block(Member member, String hook, String rule) throws Exception {
+  private void block(DaemonMember member, String hook, String rule) throws Exception {
     log.info("{} gets the {} rule: {}", member.name(), hook, rule);
     String table = "table ip fault { chain rules { type filter hook %s priority 0; %s; }; }";
     network.of(member).run("nft", table.formatted(hook, rule));
   }
 
-  private void unblock(Member member) throws Exception {
+  private void unblock(DaemonMember member) throws Exception {
     network.of(member).run("nft", "delete table ip fault");
     awaitRecovery();
   }
 
   private void awaitRecovery() {
-    for (Member member : cluster.members()) {
+    for (DaemonMember member : cluster.members()) {
       cluster.awaitThat(
           member.name() + " has a quorum and no network warning",
-          () -> hasQuorum(member) && reachesAll(member) && !member.warns("inbound-blocked"));
+          () -> hasQuorum(member) && reachesAll(member) && !member.hasWarning("inbound-blocked"));
     }
   }
 
   private void assertLeaderStays() {
     await()
         .during(OBSERVATION)
-        .atMost(Cluster.PATIENCE)
+        .atMost(DaemonCluster.TIMEOUT)
         .failFast("the leader was deposed", () -> term(leader) != term)
         .until(() -> leads(leader));
   }
 
-  private static boolean leads(Member member) {
+  private static boolean leads(DaemonMember member) {
     return hasQuorum(member) && status(member).path("role").asText().equals("leader");
   }
 
-  private static boolean hasQuorum(Member member) {
+  private static boolean hasQuorum(DaemonMember member) {
     return member.status().filter(status -> status.path("quorum").asBoolean()).isPresent();
   }
 
-  private static boolean reachesAll(Member member) {
+  private static boolean reachesAll(DaemonMember member) {
     return status(member).path("members").findValues("reachable").stream()
         .allMatch(JsonNode::asBoolean);
   }
 
-  private static long term(Member member) {
+  private static long term(DaemonMember member) {
     return status(member).required("term").asLong();
   }
 
-  private static String warnings(Member member) {
+  private static String warnings(DaemonMember member) {
     return status(member).path("warnings").toString();
   }
 
-  private static JsonNode status(Member member) {
+  private static JsonNode status(DaemonMember member) {
     return member.status().orElseThrow();
   }
 }

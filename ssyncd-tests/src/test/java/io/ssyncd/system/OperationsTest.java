@@ -2,11 +2,11 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,16 +33,16 @@ class OperationsTest {
   @TempDir Path dir;
 
   @Test
-  void everyCommandOfThePageDoesWhatItSays() {
+  void maintenanceAndMembershipRunbooksSucceedWithoutLosingSessions() {
     ClusterSpec spec =
         ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
-      spec.knows(name, "lb1", "lb2", "lb3");
+      spec.configuredMembersOf(name, "lb1", "lb2", "lb3");
     }
     Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
-    try (Cluster cluster = spec.knows("lb4", "lb4", "lb2").build()) {
-      Member leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
-      leader.pound("shop").traffic("client-", SESSIONS - 1);
+    try (DaemonCluster cluster = spec.configuredMembersOf("lb4", "lb4", "lb2").build()) {
+      DaemonMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
+      leader.pound("shop").generateTraffic("client-", SESSIONS - 1);
       leader.pound("shop").command("request 0/0 " + FORGOTTEN);
       cluster.awaitSessions("shop", SESSIONS);
 
@@ -54,41 +54,41 @@ class OperationsTest {
         held -= step.equals("Forget a client") ? 1 : 0;
         cluster.awaitSessions("shop", held);
       }
-      assertThat(cluster.running()).extracting(Member::name).contains("lb1", "lb2", "lb4");
+      assertThat(cluster.running()).extracting(DaemonMember::name).contains("lb1", "lb2", "lb4");
     }
   }
 
-  private void run(Cluster cluster, Runbook.Line line) {
+  private void run(DaemonCluster cluster, Runbook.Line line) {
     List<String> words = new ArrayList<>(List.of(line.command().split(" ")));
     String program = words.remove(0);
     if (line.host().equals("ca")) {
-      words.add(0, Distribution.built().ssyncd().toString());
-      Command.run(dir, words).ok();
+      words.add(0, Distribution.currentBuild().ssyncd().toString());
+      ExternalCommand.run(dir, words).assertSuccess();
     } else if (program.equals("systemctl")) {
       assertThat(words).containsExactly("start", "ssyncd");
       // The tool has seen the old one end; its parent, this process, buries it a moment later.
-      cluster.awaitThat("the old one is gone", () -> !cluster.member(line.host()).alive());
+      cluster.awaitThat("the old one is gone", () -> !cluster.member(line.host()).isAlive());
       cluster.start(line.host());
     } else {
       assertThat(program).isEqualTo("ssyncdctl");
-      words.replaceAll(word -> word.equals("10.0.0.4:7777") ? at(cluster, "lb4") : word);
-      Member member = cluster.member(line.host());
+      words.replaceAll(word -> word.equals("10.0.0.4:7777") ? addressOf(cluster, "lb4") : word);
+      DaemonMember member = cluster.member(line.host());
       cluster.awaitThat(
           line + " succeeds",
           () -> {
-            Command.Result result = member.ctl(words.toArray(String[]::new));
+            ExternalCommand.Result result = member.runCtl(words.toArray(String[]::new));
             log.info("{}: {}", line, result);
-            return isGood(result, words.get(0));
+            return isAcceptableExit(result, words.get(0));
           });
     }
   }
 
-  private static String at(Cluster cluster, String member) {
+  private static String addressOf(DaemonCluster cluster, String member) {
     return cluster.member(member).address();
   }
 
   /** What status says is for people to read: here it need not be that all is well. */
-  private static boolean isGood(Command.Result result, String verb) {
+  private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
     return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
   }
 }

@@ -22,14 +22,14 @@ class PackageFilesTest {
   private static final String DOC = "usr/share/doc/";
 
   @BeforeAll
-  static void onDebian() {
+  static void requireDpkg() {
     assumeTrue(Files.exists(Path.of("/usr/bin/dpkg-deb")), "there is a dpkg");
   }
 
   /** Whoever builds, with whatever umask, and whenever. */
   @ParameterizedTest
   @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
-  void filesAreRootsWithOneTime(String name) throws IOException {
+  void packagedFilesAreOwnedByRootAndShareOneTimestamp(String name) throws IOException {
     List<String> files = DebianPackage.built(name).files();
     assertThat(files)
         .hasSizeGreaterThan(10)
@@ -39,7 +39,7 @@ class PackageFilesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
-  void theChangelogHasItsVersion(String name) throws IOException {
+  void changelogStartsWithThePackageVersion(String name) throws IOException {
     DebianPackage built = DebianPackage.built(name);
     assertThat(built.text(DOC + name + "/changelog.gz"))
         .startsWith(name + " (" + field(built, "Version") + ") ");
@@ -55,21 +55,21 @@ class PackageFilesTest {
   }
 
   @Test
-  void theConfigurationIsTheOperators() throws IOException {
+  void configurationFileIsMarkedAsConffile() throws IOException {
     assertThat(DebianPackage.built("ssyncd").control("conffiles"))
         .isEqualTo("/etc/ssyncd/ssyncd.conf\n");
   }
 
   /** One unit, here and in /opt: only the place of the programs differs. */
   @Test
-  void theUnitStartsThePackagesProgram() throws IOException {
+  void systemdUnitStartsThePackagedExecutable() throws IOException {
     assertThat(DebianPackage.built("ssyncd").text("usr/lib/systemd/system/ssyncd.service"))
         .contains("\nExecStart=/usr/share/ssyncd/bin/ssyncd ")
         .doesNotContain("/opt/ssyncd/");
   }
 
   @Test
-  void everyLibraryHasItsLicense() throws IOException {
+  void copyrightFileCoversEveryBundledLibrary() throws IOException {
     DebianPackage built = DebianPackage.built("ssyncd");
     List<PathMatcher> named =
         Pattern.compile("[a-z][\\w-]*\\*\\.jar")

@@ -3,7 +3,7 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,18 +27,18 @@ class PackageTest {
   private static List<Path> bare;
 
   @BeforeAll
-  static void makeDebian() throws IOException {
-    assumeTrue(NetworkNamespace.allowed(), "root makes a Debian");
-    assumeTrue(Command.find("mmdebstrap").isPresent(), "there is an mmdebstrap");
+  static void bootstrapDebian() throws IOException {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes a Debian");
+    assumeTrue(ExternalCommand.find("mmdebstrap").isPresent(), "there is an mmdebstrap");
     dir = Files.createTempDirectory("debian");
     bare = List.of(DebianHost.bare(dir.resolve("bare")));
   }
 
   @AfterAll
-  static void removeIt() {
+  static void deleteDebianRoot() {
     if (dir != null) {
       List<String> remove = List.of("rm", "-rf", "--one-file-system", dir.toString());
-      Command.run(dir.getParent(), remove, DebianHost.MOST).ok();
+      ExternalCommand.run(dir.getParent(), remove, DebianHost.COMMAND_TIMEOUT).assertSuccess();
     }
   }
 
@@ -47,7 +47,7 @@ class PackageTest {
    * host.
    */
   @Test
-  void everyCommandOfThePageDoesWhatItSays() throws Exception {
+  void installUpgradeAndBackupRunbooksSucceedOnDebian() throws Exception {
     Runbook page =
         Runbook.read(
             "guides/pound.md",
@@ -59,7 +59,7 @@ class PackageTest {
         cluster.prepare(step);
         for (Runbook.Line line : page.commands(step)) {
           log.info("{}", line);
-          cluster.give(line);
+          cluster.runCommand(line);
         }
         cluster.check(step);
       }
@@ -67,18 +67,23 @@ class PackageTest {
   }
 
   @Test
-  void theTutorialEndsInAFailoverThatKeepsTheClientsBackend() throws Exception {
+  void tutorialFailoverKeepsTheClientOnItsBackend() throws Exception {
     try (TutorialHosts hosts = new TutorialHosts(dir.resolve("tutorial"), bare)) {
       Runbook.read(TutorialHosts.PAGE).commands().forEach(hosts::run);
 
       // A balancer without the replicated map would send its first client to web1.
       assertThat(hosts.responses()).containsExactly("web1", "web2", "web2");
       assertThat(hosts.vipHolders()).singleElement().isIn("lb2", "lb3");
-      assertThat(hosts.host("web1").run("busybox wget -qO- http://10.0.0.100/").ok().out())
+      assertThat(
+              hosts.host("web1").run("busybox wget -qO- http://10.0.0.100/").assertSuccess().out())
           .isEqualTo("web1\n");
       for (String name : TutorialHosts.BALANCERS) {
         DebianHost balancer = hosts.host(name);
-        assertThat(balancer.run("systemctl is-enabled nftables keepalived ssyncd").ok().out())
+        assertThat(
+                balancer
+                    .run("systemctl is-enabled nftables keepalived ssyncd")
+                    .assertSuccess()
+                    .out())
             .isEqualTo("enabled\n".repeat(3));
         assertThat(balancer.path("/etc/nftables.conf~")).exists();
       }
@@ -86,29 +91,32 @@ class PackageTest {
   }
 
   @Test
-  void theModuleIsBuiltForTheKernelThatIsInstalled() throws IOException {
+  void dkmsBuildsTheModuleForTheInstalledKernel() throws IOException {
     try (DebianHost host = new DebianHost(dir.resolve("dkms"), bare)) {
       Files.copy(DebianPackage.built("ssyncd-dkms").file(), host.path("/root/module.deb"));
       // What it depends on is enough, with the headers of a kernel.
-      host.run("apt-get install --no-install-recommends ./module.deb linux-headers-amd64").ok();
-      assertThat(host.run("dkms status").ok().out())
+      host.run("apt-get install --no-install-recommends ./module.deb linux-headers-amd64")
+          .assertSuccess();
+      assertThat(host.run("dkms status").assertSuccess().out())
           .matches("(?s)ssyncd-xt-recent/1\\.0, 6\\.\\S+-amd64, x86_64: installed.*");
       assertThat(
-              host.run("modinfo -F version /lib/modules/*/updates/dkms/xt_recent.ko*").ok().out())
+              host.run("modinfo -F version /lib/modules/*/updates/dkms/xt_recent.ko*")
+                  .assertSuccess()
+                  .out())
           .isEqualTo("ssyncd-restore-1\n");
-      host.run("apt-get purge ssyncd-dkms").ok();
+      host.run("apt-get purge ssyncd-dkms").assertSuccess();
       assertThat(host.run("find /lib/modules /var/lib/dkms /usr/src -name '*recent*'").out())
           .doesNotContain("dkms", "ssyncd");
     }
   }
 
   @Test
-  void lintianFindsNothing() throws IOException {
+  void lintianReportsNoWarnings() throws IOException {
     try (DebianHost host = new DebianHost(dir.resolve("lintian"), bare)) {
-      host.run("apt-get install --no-install-recommends lintian").ok();
+      host.run("apt-get install --no-install-recommends lintian").assertSuccess();
       for (String name : List.of("ssyncd", "ssyncd-dkms")) {
         Files.copy(DebianPackage.built(name).file(), host.path("/root/" + name + "_all.deb"));
-        Command.Result found = host.run("lintian --fail-on warning " + name + "_all.deb");
+        ExternalCommand.Result found = host.run("lintian --fail-on warning " + name + "_all.deb");
         log.info("lintian of {}:\n{}{}", name, found.out(), found.err());
         assertThat(found.exit()).as(found.out() + found.err()).isZero();
       }

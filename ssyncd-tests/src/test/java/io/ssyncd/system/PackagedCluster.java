@@ -8,8 +8,8 @@ import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgWriter;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
  */
 final class PackagedCluster implements AutoCloseable {
   private static final int SESSIONS = 300;
-  private static final Duration MOST = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final Pattern LINK_UP =
       Pattern.compile("\"scope\":\"shop\"[^}]*\"connected\":true");
   private static final String FAILURE = "systemctl kill -s KILL ssyncd";
@@ -77,13 +77,13 @@ final class PackagedCluster implements AutoCloseable {
             .formatted(ca));
     DebianPackage built = DebianPackage.built("ssyncd");
     DebianPackage newer = built.newer(dir.resolve("newer.deb"));
-    List<Path> fetched = after(dir.resolve("fetched"), bare, FETCH);
-    List<Path> prepared = after(dir.resolve("prepared"), fetched, PREPARE);
+    List<Path> fetched = layersAfterRunning(dir.resolve("fetched"), bare, FETCH);
+    List<Path> prepared = layersAfterRunning(dir.resolve("prepared"), fetched, PREPARE);
     network = BalancerNetwork.of(3);
     for (Host at : network.hosts()) {
       String name = "lb" + (hosts.size() + 1);
       List<Path> below = hosts.isEmpty() ? fetched : prepared;
-      DebianHost host = new DebianHost(dir.resolve(name), below, at.before());
+      DebianHost host = new DebianHost(dir.resolve(name), below, at.commandPrefix());
       hosts.put(name, host);
       Files.createSymbolicLink(ca.resolve(name), host.root());
       Files.copy(built.file(), host.path("/root/ssyncd_1.1.0_all.deb"));
@@ -93,9 +93,10 @@ final class PackagedCluster implements AutoCloseable {
     }
   }
 
-  private static List<Path> after(Path dir, List<Path> below, String command) throws IOException {
+  private static List<Path> layersAfterRunning(Path dir, List<Path> below, String command)
+      throws IOException {
     try (DebianHost host = new DebianHost(dir, below)) {
-      host.run(command).ok();
+      host.run(command).assertSuccess();
       return host.layers();
     }
   }
@@ -115,29 +116,29 @@ final class PackagedCluster implements AutoCloseable {
       hosts.forEach(
           (name, host) ->
               await(name + " hears its Pound")
-                  .atMost(MOST)
+                  .atMost(TIMEOUT)
                   .until(() -> LINK_UP.matcher(host.run("ssyncdctl -o json status").out()).find()));
     } else if (step.equals("Upgrade")) {
-      serveOnTheFirst();
+      moveVipToFirstHost();
     } else if (step.startsWith("From /opt")) {
       DebianHost old = host("lb2");
-      old.run("systemctl disable --now ssyncd && apt-get remove ssyncd").ok();
-      copy(Distribution.built().home(), old.path("/opt/ssyncd"));
+      old.run("systemctl disable --now ssyncd && apt-get remove ssyncd").assertSuccess();
+      copy(Distribution.currentBuild().home(), old.path("/opt/ssyncd"));
       Files.writeString(old.path("/opt/ssyncd/lib/archive.sh"), "exit\n");
       copy(UNIT, old.path("/etc/systemd/system/ssyncd.service"));
-      old.run("systemctl enable --now ssyncd").ok();
+      old.run("systemctl enable --now ssyncd").assertSuccess();
     }
   }
 
   private static void copy(Path from, Path to) {
-    Command.run(List.of("cp", "-r", from.toString(), to.toString())).ok();
+    ExternalCommand.run(List.of("cp", "-r", from.toString(), to.toString())).assertSuccess();
   }
 
   private static Process pound(DebianHost host) throws IOException {
     Path jar;
     try (var jars =
         Files.newDirectoryStream(
-            Distribution.built().home().resolve("lib"), "ssyncd-pound-simulator-*")) {
+            Distribution.currentBuild().home().resolve("lib"), "ssyncd-pound-simulator-*")) {
       jar = jars.iterator().next();
     }
     // Not the package's, which an upgrade replaces.
@@ -154,7 +155,7 @@ final class PackagedCluster implements AutoCloseable {
             + " --dir /tmp --config /etc/pound/shop.cfg");
   }
 
-  private void say(String name, String command) {
+  private void sendToPound(String name, String command) {
     PrintStream pound = new PrintStream(pounds.get(name).getOutputStream(), true, US_ASCII);
     pound.println(command);
   }
@@ -166,23 +167,23 @@ final class PackagedCluster implements AutoCloseable {
   /**
    * Gives a command of the page, and waits for its success where members have to find each other.
    */
-  void give(Runbook.Line line) {
+  void runCommand(Runbook.Line line) {
     String command = line.command();
     if (line.host().equals("all")) {
-      hosts.keySet().forEach(name -> give(new Runbook.Line(name, command)));
+      hosts.keySet().forEach(name -> runCommand(new Runbook.Line(name, command)));
     } else if (line.host().equals("ca")) {
-      String path = ca + ":" + Distribution.built().home().resolve("bin") + ":$PATH";
-      Command.run(ca, List.of("sh", "-c", "PATH=" + path + "; " + command)).ok();
+      String path = ca + ":" + Distribution.currentBuild().home().resolve("bin") + ":$PATH";
+      ExternalCommand.run(ca, List.of("sh", "-c", "PATH=" + path + "; " + command)).assertSuccess();
     } else if (command.equals(FAILURE)) {
-      fail(line);
+      killLeaderAndAwaitFailover(line);
     } else if (command.startsWith("ssyncdctl status")) {
-      untilGood(host(line.host()), command, 0, DEGRADED);
+      awaitExitCode(host(line.host()), command, 0, DEGRADED);
     } else if (command.startsWith("ssyncdctl ")) {
-      untilGood(host(line.host()), command, 0);
+      awaitExitCode(host(line.host()), command, 0);
     } else {
-      Command.Result result = host(line.host()).run(command).ok();
+      ExternalCommand.Result result = host(line.host()).run(command).assertSuccess();
       if (command.startsWith("apt-get install") && pounds.isEmpty()) {
-        isNotConfigured(host(line.host()));
+        assertNotConfigured(host(line.host()));
       } else if (command.startsWith("apt-get purge")) {
         assertThat(result.out() + result.err())
             .contains("rm -r /var/lib/ssyncd", "rm -r /etc/ssyncd");
@@ -191,67 +192,72 @@ final class PackagedCluster implements AutoCloseable {
   }
 
   /** The address moves, and the sessions are there. */
-  private void fail(Runbook.Line line) {
-    serveOnTheFirst();
-    say("lb1", "traffic " + SESSIONS + " client-");
-    everybodyHoldsAll();
-    host(line.host()).run(line.command()).ok();
-    await("another balancer serves").atMost(MOST).until(() -> serving().matches("lb[23]"));
-    host(line.host()).run("systemctl start ssyncd").ok();
+  private void killLeaderAndAwaitFailover(Runbook.Line line) {
+    moveVipToFirstHost();
+    sendToPound("lb1", "traffic " + SESSIONS + " client-");
+    awaitAllSessionsReplicated();
+    host(line.host()).run(line.command()).assertSuccess();
+    await("another balancer serves")
+        .atMost(TIMEOUT)
+        .until(() -> vipHolderNames().matches("lb[23]"));
+    host(line.host()).run("systemctl start ssyncd").assertSuccess();
   }
 
   /** Whom traffic came to while the cluster was empty leads first, whoever was told to. */
-  private void serveOnTheFirst() {
+  private void moveVipToFirstHost() {
     await("lb1 serves")
-        .atMost(MOST)
+        .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofSeconds(15))
         .until(
-            () -> serving().equals("lb1") || host("lb1").run("ssyncdctl switch master").exit() < 0);
+            () ->
+                vipHolderNames().equals("lb1")
+                    || host("lb1").run("ssyncdctl switch master").exit() < 0);
   }
 
   /** Who has the virtual address. */
-  private String serving() {
+  private String vipHolderNames() {
     return hosts.entrySet().stream()
         .filter(each -> each.getValue().run("hostname -I").out().contains("10.213.0.100 "))
         .map(Map.Entry::getKey)
         .collect(Collectors.joining(" "));
   }
 
-  private static void untilGood(DebianHost host, String command, int... good) {
+  private static void awaitExitCode(DebianHost host, String command, int... good) {
     await(command)
-        .atMost(MOST)
+        .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
-              Command.Result result = host.run(command);
+              ExternalCommand.Result result = host.run(command);
               assertThat(good).as("%s: %s", command, result).contains(result.exit());
             });
   }
 
-  private static void isNotConfigured(DebianHost host) {
+  private static void assertNotConfigured(DebianHost host) {
     assertThat(host.run("systemctl is-active ssyncd").exit()).isNotZero();
     assertThat(host.run("systemctl is-enabled ssyncd").out()).isEqualTo("disabled\n");
-    Command.Result check = host.run("ssyncd --check");
+    ExternalCommand.Result check = host.run("ssyncd --check");
     assertThat(check.exit()).isEqualTo(CONFIGURATION);
     assertThat(check.err()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
   }
 
   /** Made when the package was, of what it brought. */
-  private void archivesOf(String jar) {
-    String made = host("lb1").run("cat /var/cache/ssyncd/ssyncd-*.jsa.of").ok().out();
+  private void assertClassArchivesBuiltFrom(String jar) {
+    String made = host("lb1").run("cat /var/cache/ssyncd/ssyncd-*.jsa.of").assertSuccess().out();
     assertThat(made).contains("/usr/share/ssyncd/lib/" + jar);
-    assertThat(host("lb1").run("ls /var/cache/ssyncd/*.jsa").ok().out().lines()).hasSize(2);
+    assertThat(host("lb1").run("ls /var/cache/ssyncd/*.jsa").assertSuccess().out().lines())
+        .hasSize(2);
   }
 
   /** What holds when all commands of a step were given. */
   void check(String step) {
     if (step.equals("Install")) {
-      archivesOf("ssyncd-cli-1.1.0.jar");
+      assertClassArchivesBuiltFrom("ssyncd-cli-1.1.0.jar");
       host("lb1")
           .run("grep /var/cache/ssyncd/ssyncd- /proc/$(cat /run/ssyncd.service.pid)/maps")
-          .ok();
+          .assertSuccess();
     } else if (step.equals("Upgrade")) {
-      archivesOf("ssyncd-cli-1.1.0+1.jar");
+      assertClassArchivesBuiltFrom("ssyncd-cli-1.1.0+1.jar");
     }
     if (step.equals("Remove")) {
       DebianHost gone = host("lb3");
@@ -259,15 +265,15 @@ final class PackagedCluster implements AutoCloseable {
       assertThat(gone.path("/var/lib/ssyncd")).as("its sessions").isNotEmptyDirectory();
       assertThat(gone.run("ls -d " + REMOVED + " 2>/dev/null").out()).isEmpty();
     } else if (!pounds.isEmpty() && !step.equals("Set up keepalived")) {
-      everybodyHoldsAll();
+      awaitAllSessionsReplicated();
     }
   }
 
-  private void everybodyHoldsAll() {
+  private void awaitAllSessionsReplicated() {
     hosts.forEach(
         (name, host) ->
             await(name + " holds all sessions")
-                .atMost(MOST)
+                .atMost(TIMEOUT)
                 .until(
                     () -> host.run("ssyncdctl count http").out(),
                     ("farm:  shop\n" + SESSIONS + "\n\n")::equals));

@@ -2,11 +2,11 @@ package io.ssyncd.system;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.testkit.Cluster;
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.StandInPound;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.PoundSimulatorProcess;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -26,26 +26,29 @@ final class PairHost implements AutoCloseable {
   private final Path data;
   private final Path socket;
   private final Path log;
-  private final List<String> before;
+  private final List<String> commandPrefix;
   private final List<String> flags;
-  private final List<StandInPound> pounds = new ArrayList<>();
+  private final List<PoundSimulatorProcess> pounds = new ArrayList<>();
 
   private PairHost(
-      Path dir, Path data, Path socket, Path log, List<String> before, List<String> flags) {
+      Path dir, Path data, Path socket, Path log, List<String> commandPrefix, List<String> flags) {
     this.dir = dir;
     this.data = data;
     this.socket = socket;
     this.log = log;
-    this.before = before;
+    this.commandPrefix = commandPrefix;
     this.flags = flags;
   }
 
   private static String path() {
-    return "PATH=" + Distribution.built().home().resolve("bin") + ":" + System.getenv("PATH");
+    return "PATH="
+        + Distribution.currentBuild().home().resolve("bin")
+        + ":"
+        + System.getenv("PATH");
   }
 
   /** On this machine, with files of its own that flags name. */
-  static PairHost here(Path dir) throws IOException {
+  static PairHost onLocalMachine(Path dir) throws IOException {
     Files.createDirectories(dir);
     Path socket = dir.resolve("run/s.sock");
     return new PairHost(
@@ -60,7 +63,7 @@ final class PairHost implements AutoCloseable {
   }
 
   /** In a namespace of the network, with /var/lib, /var/log and /run of its own. */
-  static PairHost apart(Path dir, String namespace) throws IOException {
+  static PairHost inNamespace(Path dir, String namespace) throws IOException {
     for (String own : List.of("lib", "log", "run")) {
       Files.createDirectories(dir.resolve(own));
     }
@@ -78,14 +81,14 @@ final class PairHost implements AutoCloseable {
   }
 
   /** Runs a program on the host. */
-  Command.Result run(String... words) {
-    List<String> command = new ArrayList<>(before);
+  ExternalCommand.Result run(String... words) {
+    List<String> command = new ArrayList<>(commandPrefix);
     command.addAll(List.of(words));
-    return Command.run(command);
+    return ExternalCommand.run(command);
   }
 
   /** {@code ssyncd -d}, with these flags and those of the host. */
-  Command.Result start(String... args) {
+  ExternalCommand.Result start(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncd", "-d"));
     words.addAll(List.of(args));
     words.addAll(flags);
@@ -93,15 +96,16 @@ final class PairHost implements AutoCloseable {
   }
 
   /** {@code ssyncdctl}. */
-  Command.Result ctl(String... args) {
+  ExternalCommand.Result ctl(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncdctl"));
     words.addAll(List.of(args));
     return run(words.toArray(String[]::new));
   }
 
   /** Its Pound of a farm, which runs from here on; {@link #poundFlags} says where it is. */
-  StandInPound pound(Farm farm, String... arguments) throws IOException {
-    StandInPound pound = StandInPound.start(dir.resolve("pound"), farm, arguments);
+  PoundSimulatorProcess pound(Farm farm, String... arguments) throws IOException {
+    PoundSimulatorProcess pound =
+        PoundSimulatorProcess.start(dir.resolve("pound"), farm, arguments);
     pounds.add(pound);
     return pound;
   }
@@ -115,12 +119,12 @@ final class PairHost implements AutoCloseable {
 
   /** Its status; empty if nobody answers. */
   Optional<JsonNode> status() {
-    return ask("status");
+    return query("status");
   }
 
-  private Optional<JsonNode> ask(String verb) {
+  private Optional<JsonNode> query(String verb) {
     try {
-      return Optional.of(ControlCall.ask(socket, ControlCall.request(verb)).result());
+      return Optional.of(ControlCall.send(socket, ControlCall.request(verb)).result());
     } catch (IOException absent) {
       return Optional.empty();
     }
@@ -145,7 +149,7 @@ final class PairHost implements AutoCloseable {
 
   /** Of the daemon that answers. */
   long pid() {
-    return ask("ping").orElseThrow().path("pid").asLong();
+    return query("ping").orElseThrow().path("pid").asLong();
   }
 
   /** {@code kill -9}; returns when it is dead. */
@@ -154,11 +158,11 @@ final class PairHost implements AutoCloseable {
   }
 
   private void kill(long pid) {
-    Command.run(List.of("kill", "-9", Long.toString(pid))).ok();
-    await("the end of process " + pid, () -> !runs(pid));
+    ExternalCommand.run(List.of("kill", "-9", Long.toString(pid))).assertSuccess();
+    await("the end of process " + pid, () -> !isRunning(pid));
   }
 
-  private static boolean runs(long pid) {
+  private static boolean isRunning(long pid) {
     try {
       String stat =
           Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
@@ -171,7 +175,7 @@ final class PairHost implements AutoCloseable {
   /** Waits; a wait that fails shows the end of the log. */
   void await(String what, BooleanSupplier condition) {
     try {
-      Awaitility.await(what).atMost(Cluster.PATIENCE).until(condition::getAsBoolean);
+      Awaitility.await(what).atMost(DaemonCluster.TIMEOUT).until(condition::getAsBoolean);
     } catch (RuntimeException e) {
       throw new AssertionError(what + "\n" + status().orElse(null) + "\n" + output(), e);
     }
@@ -192,11 +196,11 @@ final class PairHost implements AutoCloseable {
 
   @Override
   public void close() {
-    pounds.forEach(StandInPound::close);
+    pounds.forEach(PoundSimulatorProcess::close);
     // A backup that waits has no lock; a daemon on its way to its socket has one.
-    ask("ping")
+    query("ping")
         .map(answer -> answer.path("pid").asLong())
-        .or(this::locker)
+        .or(this::lockHolderPid)
         .filter(PairHost::isDaemon)
         .ifPresent(this::kill);
   }
@@ -211,7 +215,7 @@ final class PairHost implements AutoCloseable {
     }
   }
 
-  private Optional<Long> locker() {
+  private Optional<Long> lockHolderPid() {
     try {
       return Optional.of(Long.parseLong(Files.readString(data.resolve("lock")).strip()));
     } catch (IOException | NumberFormatException nobody) {

@@ -5,11 +5,11 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Clients;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.SteadyClientTraffic;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -34,32 +34,32 @@ class PartitionTest {
   @TempDir static Path dir;
   private static final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
   private static BalancerNetwork network;
-  private static Cluster cluster;
-  private static Clients clients;
-  private Member leader;
-  private List<Member> followers;
+  private static DaemonCluster cluster;
+  private static SteadyClientTraffic clients;
+  private DaemonMember leader;
+  private List<DaemonMember> followers;
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
         ClusterSpec.in(dir)
-            .on(network.hosts())
+            .onHosts(network.hosts())
             .defaultElectionTimeout()
             .farm("f1", Farms.LASTING)
             .build();
-    clients = new Clients(cluster, "f1", CLIENTS_PER_SECOND);
+    clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     cluster.startPounds().start().awaitLeader();
     acknowledged.watch(cluster);
   }
 
   /** Each test leaves the cluster healed. */
   @BeforeEach
-  void clientsCome() {
+  void startTraffic() {
     leader = cluster.awaitLeader();
     followers = cluster.followers();
-    clients.come();
+    clients.start();
     awaitAcknowledged(leader);
   }
 
@@ -75,78 +75,78 @@ class PartitionTest {
   }
 
   /** Waits until so many more of a member's clients are acknowledged. */
-  private void awaitAcknowledged(Member member) {
-    long before = acknowledged.count(clients.at(member));
+  private void awaitAcknowledged(DaemonMember member) {
+    long before = acknowledged.count(clients.keyPrefix(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
-        () -> acknowledged.count(clients.at(member)) >= before + SOME);
+        () -> acknowledged.count(clients.keyPrefix(member)) >= before + SOME);
   }
 
-  private Member awaitHeir() {
+  private DaemonMember awaitSuccessor() {
     return cluster.await(
         "clients of another leader acknowledged",
         () ->
             followers.stream()
-                .filter(one -> ingests(one) && acknowledged.count(clients.at(one)) >= SOME)
+                .filter(one -> ingests(one) && acknowledged.count(clients.keyPrefix(one)) >= SOME)
                 .findFirst());
   }
 
-  private static boolean ingests(Member member) {
+  private static boolean ingests(DaemonMember member) {
     return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
   }
 
   @Test
-  void aLeaderThatIsCutOffStopsIngestingAndSaysSo() throws Exception {
+  void isolatedLeaderStopsIngestingAndReportsNoQuorum() throws Exception {
     long cut = System.nanoTime();
     network.isolate(leader);
     cluster.awaitThat("the leader does not ingest any more", () -> !ingests(leader));
     log.info(
         "cut off, the leader stopped ingesting after {} ms; the election time-out is 500 ms",
         (System.nanoTime() - cut) / 1_000_000);
-    cluster.awaitThat("it says that it has no quorum", () -> leader.ctl("status").exit() == 2);
-    clients.leave(leader);
-    leader.pound("f1").traffic("alone-", SOME);
-    Member heir = awaitHeir();
+    cluster.awaitThat("it says that it has no quorum", () -> leader.runCtl("status").exit() == 2);
+    clients.stop(leader);
+    leader.pound("f1").generateTraffic("alone-", SOME);
+    DaemonMember successor = awaitSuccessor();
     assertThat(acknowledged.count("alone-")).isZero();
 
-    network.join(leader);
+    network.reconnect(leader);
 
     cluster.awaitThat("its sessions are merged", () -> acknowledged.count("alone-") == SOME);
-    assertThat(Healed.check(cluster, acknowledged, clients)).isSameAs(heir);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(successor);
   }
 
   @Test
-  void aFollowerWhoseWordsAreLostStopsNobody() throws Exception {
-    network.loseFrom(followers.get(0), leader);
-    cluster.awaitThat("the leader misses it", () -> leader.ctl("status").exit() == 1);
+  void replicationContinuesWhenOneFollowersPacketsAreDropped() throws Exception {
+    network.dropPackets(followers.get(0), leader);
+    cluster.awaitThat("the leader misses it", () -> leader.runCtl("status").exit() == 1);
     awaitAcknowledged(leader);
-    network.deliverFrom(followers.get(0), leader);
-    Healed.check(cluster, acknowledged, clients);
+    network.stopDroppingPackets(followers.get(0), leader);
+    RecoveryAssertions.check(cluster, acknowledged, clients);
   }
 
   @Test
-  void aLeaderWhoseWordsAreLostIsReplaced() throws Exception {
-    for (Member follower : followers) {
-      network.loseFrom(leader, follower);
+  void leaderIsReplacedWhenItsOutgoingPacketsAreDropped() throws Exception {
+    for (DaemonMember follower : followers) {
+      network.dropPackets(leader, follower);
     }
-    awaitHeir();
+    awaitSuccessor();
     cluster.awaitThat("the mute leader does not ingest any more", () -> !ingests(leader));
-    for (Member follower : followers) {
-      network.deliverFrom(leader, follower);
+    for (DaemonMember follower : followers) {
+      network.stopDroppingPackets(leader, follower);
     }
-    Healed.check(cluster, acknowledged, clients);
+    RecoveryAssertions.check(cluster, acknowledged, clients);
   }
 
   @Test
-  void aLeaderWithABadPlugLosesNothing() throws Exception {
-    network.flap(leader, 6, Duration.ofMillis(300));
-    Healed.check(cluster, acknowledged, clients);
+  void flappingLeaderLinkLosesNoAcknowledgedSession() throws Exception {
+    network.flapLink(leader, 6, Duration.ofMillis(300));
+    RecoveryAssertions.check(cluster, acknowledged, clients);
   }
 
   @Test
-  void aFollowerWithABadPlugLosesNothing() throws Exception {
-    network.flap(followers.get(0), 6, Duration.ofMillis(300));
+  void flappingFollowerLinkLosesNoAcknowledgedSession() throws Exception {
+    network.flapLink(followers.get(0), 6, Duration.ofMillis(300));
     awaitAcknowledged(cluster.awaitLeader());
-    Healed.check(cluster, acknowledged, clients);
+    RecoveryAssertions.check(cluster, acknowledged, clients);
   }
 }

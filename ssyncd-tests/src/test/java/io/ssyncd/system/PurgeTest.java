@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -31,7 +31,7 @@ class PurgeTest {
       "-XX:TieredStopAtLevel=1 -Dssyncd.log.segment-bytes=1048576";
 
   @TempDir Path dir;
-  private Cluster cluster;
+  private DaemonCluster cluster;
 
   @AfterEach
   void stop() {
@@ -39,27 +39,27 @@ class PurgeTest {
   }
 
   @Test
-  void aKeyThatWasPurgedIsInNoFileOfAnyMember() throws IOException {
+  void purgeRemovesTheKeyFromEveryFileOfEveryMember() throws IOException {
     cluster =
         ClusterSpec.in(dir)
             .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
             .farm("f1", Farms.LASTING)
             .build();
-    Member leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic("bob-", 50);
-    leader.pound("f1").traffic("alice-", 1);
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("bob-", 50);
+    leader.pound("f1").generateTraffic("alice-", 1);
     cluster.awaitSessions("f1", 51);
-    Member away = cluster.followers().get(0);
-    Member stays = cluster.followers().get(1);
+    DaemonMember away = cluster.followers().get(0);
+    DaemonMember stays = cluster.followers().get(1);
     cluster.awaitThat("its Pound has the session", () -> away.pound("f1").sessions().size() == 51);
     away.stop();
-    for (Member member : cluster.members()) {
+    for (DaemonMember member : cluster.members()) {
       assertThat(filesWith(KEY, member)).as(member.name() + " before").isNotEmpty();
     }
 
-    Command.Result dry = leader.ctl("purge", "--key", KEY, "--dry-run").ok();
+    ExternalCommand.Result dry = leader.runCtl("purge", "--key", KEY, "--dry-run").assertSuccess();
     assertThat(dry.out()).isEqualTo("would purge 1 record: http f1 1\n");
-    Command.Result first = stays.ctl("-o", "json", "purge", "--key", KEY);
+    ExternalCommand.Result first = stays.runCtl("-o", "json", "purge", "--key", KEY);
     assertThat(first.exit()).as(first.out() + first.err()).isEqualTo(75);
     JsonNode report = JSON.readTree(first.out());
     JsonSchema.of("purge").check(report);
@@ -76,53 +76,57 @@ class PurgeTest {
     cluster.awaitSessions("f1", 50);
     cluster.awaitThat("its files hold it no more", () -> filesWith(KEY, away).isEmpty());
     cluster.awaitThat(
-        "all members have told so", () -> leader.ctl("purge", "--key", KEY).exit() == 0);
-    assertThat(leader.ctl("show", "http").ok().out()).contains("bob-0").doesNotContain(KEY);
+        "all members have told so", () -> leader.runCtl("purge", "--key", KEY).exit() == 0);
+    assertThat(leader.runCtl("show", "http").assertSuccess().out())
+        .contains("bob-0")
+        .doesNotContain(KEY);
     // The Pounds keep the session, and the restarted daemons know only the purge's snapshot.
     restartDaemons();
     int sessions = 50;
-    for (Member next : List.of(away, leader)) {
-      lead(next);
-      next.pound("f1").traffic(next.name() + "-", 1);
+    for (DaemonMember next : List.of(away, leader)) {
+      transferLeadershipTo(next);
+      next.pound("f1").generateTraffic(next.name() + "-", 1);
       cluster.awaitSessions("f1", ++sessions);
-      assertThat(next.ctl("show", "http").ok().out()).contains("bob-0").doesNotContain(KEY);
+      assertThat(next.runCtl("show", "http").assertSuccess().out())
+          .contains("bob-0")
+          .doesNotContain(KEY);
     }
-    leader.pound("f1").traffic("alice-", 1);
+    leader.pound("f1").generateTraffic("alice-", 1);
     cluster.awaitSessions("f1", ++sessions);
 
-    leader.ctl("clear", "http", "--yes").ok();
+    leader.runCtl("clear", "http", "--yes").assertSuccess();
     // A purge that finds nothing still replaces the log that held the clear with a snapshot.
-    leader.ctl("purge", "--key", "nobody").ok();
+    leader.runCtl("purge", "--key", "nobody").assertSuccess();
     restartDaemons();
-    cluster.awaitLeader().pound("f1").traffic("carol-", 1);
+    cluster.awaitLeader().pound("f1").generateTraffic("carol-", 1);
     cluster.awaitThat(
-        "carol is replicated", () -> leader.ctl("show", "http").out().contains("carol-0"));
+        "carol is replicated", () -> leader.runCtl("show", "http").out().contains("carol-0"));
     cluster.awaitSessions("f1", 1);
-    for (Member member : cluster.members()) {
+    for (DaemonMember member : cluster.members()) {
       assertThat(member.output()).as("the log of " + member.name()).doesNotContain(KEY);
     }
   }
 
   private void restartDaemons() {
-    cluster.members().forEach(Member::stop);
+    cluster.members().forEach(DaemonMember::stop);
     cluster.start().awaitLeader();
   }
 
-  private void lead(Member next) {
-    cluster.awaitThat("it takes over", () -> next.ctl("switch", "master").exit() == 0);
+  private void transferLeadershipTo(DaemonMember next) {
+    cluster.awaitThat("it takes over", () -> next.runCtl("switch", "master").exit() == 0);
     cluster.awaitThat(next.name() + " collects", () -> cluster.awaitLeader() == next);
   }
 
-  private static List<Path> filesWith(String text, Member member) {
-    try (Stream<Path> files = Files.walk(member.data())) {
-      return files.filter(Files::isRegularFile).filter(file -> holds(file, text)).toList();
+  private static List<Path> filesWith(String text, DaemonMember member) {
+    try (Stream<Path> files = Files.walk(member.dataDirectory())) {
+      return files.filter(Files::isRegularFile).filter(file -> fileContains(file, text)).toList();
     } catch (UncheckedIOException | IOException e) {
       // Files come and go; one that was not looked through may hold it.
-      return List.of(member.data());
+      return List.of(member.dataDirectory());
     }
   }
 
-  private static boolean holds(Path file, String text) {
+  private static boolean fileContains(Path file, String text) {
     try {
       return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).contains(text);
     } catch (IOException e) {

@@ -2,12 +2,12 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -33,8 +33,8 @@ class RefusedStartTest {
   @TempDir Path dir;
 
   @Test
-  void anUnknownKeyIsNamedWithFileAndLine() throws IOException {
-    Member member = one(spec().line("http.soket-dir = /tmp"));
+  void reportsUnknownSettingWithFileAndLine() throws IOException {
+    DaemonMember member = singleMember(spec().addConfigLine("http.soket-dir = /tmp"));
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output())
@@ -43,18 +43,18 @@ class RefusedStartTest {
   }
 
   @Test
-  void checkNamesTheSameAndStartsNothing() throws IOException {
-    Member member =
-        one(
+  void checkOptionReportsAllConfigurationErrorsWithoutStarting() throws IOException {
+    DaemonMember member =
+        singleMember(
             spec()
-                .line("nodes = lb1")
-                .line("cluster.heartbeat = soon")
-                .line("nft { enabled = true, maps = [clients] }"));
+                .addConfigLine("nodes = lb1")
+                .addConfigLine("cluster.heartbeat = soon")
+                .addConfigLine("nft { enabled = true, maps = [clients] }"));
 
-    Command.Result check =
-        Command.run(
+    ExternalCommand.Result check =
+        ExternalCommand.run(
             List.of(
-                Distribution.built().ssyncd().toString(),
+                Distribution.currentBuild().ssyncd().toString(),
                 "--check",
                 "--config",
                 member.config().toString()));
@@ -65,12 +65,12 @@ class RefusedStartTest {
         .contains(member.config() + ":" + lineOf(member, "= soon") + ": ssyncd.cluster.heartbeat")
         .contains(member.config() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps ")
         .contains("\"inet shop clients\"");
-    assertThat(member.data()).doesNotExist();
+    assertThat(member.dataDirectory()).doesNotExist();
   }
 
   @Test
-  void anAddressBeyondLoopbackWithoutAWordOnTlsIsRefused() {
-    Member member = one(spec());
+  void rejectsNonLoopbackAddressWithoutExplicitTlsSetting() {
+    DaemonMember member = singleMember(spec());
     member.reconfigure("tls { enabled = false }", "");
     member.reconfigure(member.host().address(), "192.0.2.1");
 
@@ -79,9 +79,9 @@ class RefusedStartTest {
   }
 
   @Test
-  void anAddressThatThisHostDoesNotHaveYetIsNoFaultOfTheConfiguration() {
+  void unavailableListenAddressExitsWithTemporaryFailure() {
     for (String host : List.of("192.0.2.1", "no-such-host.invalid")) {
-      Member member = one(spec());
+      DaemonMember member = singleMember(spec());
       member.reconfigure(member.host().address(), host);
 
       assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
@@ -90,31 +90,32 @@ class RefusedStartTest {
   }
 
   @Test
-  void aControlSocketThatIsADirectoryIsNamed() throws IOException {
-    Member member = one(spec());
-    Files.createDirectories(member.control());
+  void rejectsControlSocketPathThatIsADirectory() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.createDirectories(member.controlSocket());
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains(member.control() + " is a directory");
+    assertThat(member.output()).contains(member.controlSocket() + " is a directory");
   }
 
   @Test
-  void aDataDirectoryThatIsAFileIsNamed() throws IOException {
-    Member member = one(spec());
-    Files.writeString(member.data(), "not a directory");
+  void rejectsDataDirectoryPathThatIsAFile() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.writeString(member.dataDirectory(), "not a directory");
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains(member.data().toString());
-    assertThat(member.data()).hasContent("not a directory");
+    assertThat(member.output()).contains(member.dataDirectory().toString());
+    assertThat(member.dataDirectory()).hasContent("not a directory");
   }
 
   @Test
-  void aDiskThatFailsWhileItIsReadIsTriedAgain() throws IOException {
-    Member member = one(spec());
-    Files.createDirectories(member.data());
+  void readErrorInDataDirectoryExitsWithTemporaryFailure() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.createDirectories(member.dataDirectory());
     // Whoever reads its own memory from the beginning is told of an input/output error.
     Path unused =
-        Files.createSymbolicLink(member.data().resolve("identity"), Path.of("/proc/self/mem"));
+        Files.createSymbolicLink(
+            member.dataDirectory().resolve("identity"), Path.of("/proc/self/mem"));
 
     assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
     assertThat(member.output()).contains("Input/output error");
@@ -127,16 +128,16 @@ class RefusedStartTest {
         "cluster.key-file = \"%s\"",
         "cluster.tls { enabled = true, certificate = \"%1$s\", key = \"%1$s\", ca = \"%1$s\" }"
       })
-  void aReadErrorInAFileThatTheConfigurationNamesIsTriedAgain(String line) throws IOException {
+  void readErrorInReferencedFileExitsWithTemporaryFailure(String line) throws IOException {
     Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
-    Member member = one(spec().line(line.formatted(file)));
+    DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
 
     assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
     assertThat(member.output()).contains("unreadable.conf", "Input/output error");
   }
 
   @Test
-  void aReadErrorInTheConfigurationIsTriedAgain() throws IOException {
+  void readErrorInConfigurationFileExitsWithTemporaryFailure() throws IOException {
     Path config = Files.createSymbolicLink(dir.resolve("ssyncd.conf"), Path.of("/proc/self/mem"));
 
     assertThat(exitOf(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
@@ -144,38 +145,39 @@ class RefusedStartTest {
   }
 
   @Test
-  void aSecondDaemonOnADataDirectoryIsRefusedAndTheFirstGoesOn() throws IOException {
-    try (Cluster cluster = spec().build()) {
-      Member first = cluster.start().awaitLeader();
+  void secondDaemonOnSameDataDirectoryExitsAndFirstKeepsRunning() throws IOException {
+    try (DaemonCluster cluster = spec().build()) {
+      DaemonMember first = cluster.start().awaitLeader();
       Path copy = dir.resolve("second.conf");
       Files.writeString(
           copy,
           Files.readString(first.config())
-              .replace(first.control().toString(), dir.resolve("second.sock").toString()));
+              .replace(first.controlSocket().toString(), dir.resolve("second.sock").toString()));
 
       int exit = exitOf(copy, dir.resolve("second.log"));
 
       assertThat(exit).as("may pass: the first may end").isEqualTo(TRY_AGAIN);
-      assertThat(dir.resolve("second.log")).content().contains(first.data().toString());
-      assertThat(first.ctl("status").exit()).isZero();
+      assertThat(dir.resolve("second.log")).content().contains(first.dataDirectory().toString());
+      assertThat(first.runCtl("status").exit()).isZero();
     }
   }
 
   @Test
-  void aControlSocketThatAnotherDaemonServesMayPass() throws IOException {
-    Member member = one(spec());
-    Files.createDirectories(member.control().getParent());
+  void controlSocketInUseExitsWithTemporaryFailure() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.createDirectories(member.controlSocket().getParent());
     try (ServerSocketChannel other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-      other.bind(UnixDomainSocketAddress.of(member.control()));
+      other.bind(UnixDomainSocketAddress.of(member.controlSocket()));
 
       assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
     }
-    assertThat(member.output()).contains(member.control() + " is in use");
+    assertThat(member.output()).contains(member.controlSocket() + " is in use");
   }
 
   @Test
-  void defect10_aFarmNameThatOverrunsPoundsMemoryIsRefused() {
-    Member member = one(spec().line("http.farms." + "f".repeat(200) + " {}"));
+  void rejectsFarmNameThatIsTooLongForPound() {
+    DaemonMember member =
+        singleMember(spec().addConfigLine("http.farms." + "f".repeat(200) + " {}"));
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output()).containsPattern("1 to 26 .* 200");
@@ -185,13 +187,13 @@ class RefusedStartTest {
     return ClusterSpec.in(dir).members("lb1");
   }
 
-  private static Member one(ClusterSpec spec) {
-    try (Cluster cluster = spec.build()) {
+  private static DaemonMember singleMember(ClusterSpec spec) {
+    try (DaemonCluster cluster = spec.build()) {
       return cluster.members().get(0);
     }
   }
 
-  private static int exitOf(Member member) {
+  private static int exitOf(DaemonMember member) {
     try (member) {
       return member.start().daemon().awaitExit();
     }
@@ -203,7 +205,7 @@ class RefusedStartTest {
     }
   }
 
-  private static int lineOf(Member member, String text) throws IOException {
+  private static int lineOf(DaemonMember member, String text) throws IOException {
     List<String> lines = Files.readAllLines(member.config());
     for (int i = 0; i < lines.size(); i++) {
       if (lines.get(i).contains(text)) {

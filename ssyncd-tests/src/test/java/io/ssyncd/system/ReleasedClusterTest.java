@@ -8,16 +8,16 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.release.Feature;
 import io.ssyncd.testkit.release.RecordStore;
+import io.ssyncd.testkit.release.ReleaseTestbed;
 import io.ssyncd.testkit.release.Releases;
-import io.ssyncd.testkit.release.Requests;
-import io.ssyncd.testkit.release.Testbed;
+import io.ssyncd.testkit.release.TestbedRequests;
 import io.ssyncd.testkit.release.TreeListing;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -58,20 +58,20 @@ class ReleasedClusterTest {
   @TempDir Path dir;
 
   @Test
-  void firstReleaseFormsItsClusterAndRestoresItsSavedTable() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "network namespaces require root");
-    Released released = Released.unpack(Releases.FIRST, dir);
+  void startsOnFirstReleaseDataAndRestoresItsSavedSnapshot() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "network namespaces require root");
+    ReleasedDataArchive released = ReleasedDataArchive.unpack(Releases.FIRST, dir);
     JsonNode held = released.expected().path("sessions");
     try (NetworkNamespace network = NetworkNamespace.create();
-        Cluster cluster = firstReleaseCluster(network, released)) {
-      Member leader = cluster.startPounds().start().awaitLeader();
+        DaemonCluster cluster = firstReleaseCluster(network, released)) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
 
-      assertThat(cluster.awaitEqual().path("sessions")).isEqualTo(held);
-      leader.ctl("digest").ok();
-      leader.pound("extra").traffic("today-", 10);
+      assertThat(cluster.awaitConvergence().path("sessions")).isEqualTo(held);
+      leader.runCtl("digest").assertSuccess();
+      leader.pound("extra").generateTraffic("today-", 10);
       cluster.awaitSessions("extra", 10);
 
-      leader.ctl("snapshot", "restore", released.savedTable().toString()).ok();
+      leader.runCtl("snapshot", "restore", released.savedTable().toString()).assertSuccess();
       JsonNode restored = cluster.awaitSessions("f1", 700);
       assertThat(restored.path("sessions").path("recent")).isEqualTo(held.path("recent"));
     }
@@ -82,32 +82,34 @@ class ReleasedClusterTest {
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void servesEverythingThatTheReleaseStored(String release) throws Exception {
     for (Feature feature : Feature.values()) {
-      Optional<String> obstacle = feature.obstacle();
+      Optional<String> obstacle = feature.findMissingPrerequisite();
       assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
     }
-    Released released = Released.unpack(release, dir);
+    ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
     JsonNode expected = released.expected();
-    try (Testbed testbed = Testbed.load(dir, released.directory(), WITHOUT_TRAFFIC)) {
-      Cluster cluster = testbed.cluster().startPounds().start();
-      Member leader = awaitPromotion(cluster);
+    try (ReleaseTestbed testbed = ReleaseTestbed.load(dir, released.directory(), WITHOUT_TRAFFIC)) {
+      DaemonCluster cluster = testbed.cluster().startPounds().start();
+      DaemonMember leader = awaitPromotion(cluster);
 
       assertRecords(testbed, expected.required("records"));
       assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
       assertDataset(testbed, leader, expected);
       assertFileHistory(testbed, leader, expected);
-      Requests.require(leader, request("digest"));
+      TestbedRequests.sendExpectingSuccess(leader, request("digest"));
 
       // A restore keeps records that were used after the save, so the table is emptied first.
       for (RecordStore store : testbed.stores()) {
-        Requests.require(leader, request("clear").put("kind", store.kind()));
+        TestbedRequests.sendExpectingSuccess(leader, request("clear").put("kind", store.kind()));
       }
-      leader.ctl("snapshot", "restore", released.savedTable().toString(), "--yes").ok();
+      leader
+          .runCtl("snapshot", "restore", released.savedTable().toString(), "--yes")
+          .assertSuccess();
       assertRecords(testbed, expected.required("savedRecords"));
     }
   }
 
   /** Waits until a leader has written its Pound and kernel. */
-  private static Member awaitPromotion(Cluster cluster) {
+  private static DaemonMember awaitPromotion(DaemonCluster cluster) {
     return cluster.await(
         "a leader in state VERIFIED that all members follow",
         () ->
@@ -122,12 +124,12 @@ class ReleasedClusterTest {
                 .map(status -> cluster.member(status.path("node").asText())));
   }
 
-  private static void assertRecords(Testbed testbed, JsonNode expected) {
-    testbed.cluster().awaitEqual();
-    for (Member member : testbed.cluster().members()) {
+  private static void assertRecords(ReleaseTestbed testbed, JsonNode expected) {
+    testbed.cluster().awaitConvergence();
+    for (DaemonMember member : testbed.cluster().members()) {
       for (RecordStore store : testbed.stores()) {
         List<JsonNode> records = ofKind(expected, store);
-        assertThat(Requests.records(member, store.kind()))
+        assertThat(TestbedRequests.records(member, store.kind()))
             .as("%s records on %s", store.kind(), member.name())
             .map(item -> withFieldsOf(records, item))
             .containsExactlyInAnyOrderElementsOf(records);
@@ -136,25 +138,25 @@ class ReleasedClusterTest {
   }
 
   private static void assertWrittenToPoundAndKernel(
-      Testbed testbed, Member leader, JsonNode expected) {
+      ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
     for (RecordStore store : testbed.stores()) {
       assertThat(store.read(leader))
           .as("%s records that the leader %s wrote", store.kind(), leader.name())
           .containsExactlyInAnyOrderElementsOf(
-              ofKind(expected, store).stream().map(store::line).toList());
+              ofKind(expected, store).stream().map(store::formatRecord).toList());
     }
   }
 
   /** Checks every stored generation, then replicates a new one on top of them. */
-  private static void assertDataset(Testbed testbed, Member leader, JsonNode expected)
+  private static void assertDataset(ReleaseTestbed testbed, DaemonMember leader, JsonNode expected)
       throws IOException {
     List<JsonNode> generations = list(expected.required("generations"));
     Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
     String newest = generations.get(generations.size() - 1).path("name").asText();
     testbed.awaitDatasetCopies(leader, newest);
     assertThat(TreeListing.of(testbed.dataset(leader))).isEqualTo(trees.get(newest));
-    for (Member member : testbed.cluster().members()) {
-      JsonNode status = Requests.dataset(member);
+    for (DaemonMember member : testbed.cluster().members()) {
+      JsonNode status = TestbedRequests.dataset(member);
       assertThat(status.path("generations"))
           .as("catalogue on %s", member.name())
           .map(generation -> withFieldsOf(generations, generation))
@@ -167,25 +169,27 @@ class ReleasedClusterTest {
 
     Files.writeString(testbed.dataset(leader).resolve("upgraded"), "written by this build");
     String next =
-        Requests.require(leader, request("data-snapshot").put("set", Testbed.DATASET))
+        TestbedRequests.sendExpectingSuccess(
+                leader, request("data-snapshot").put("set", ReleaseTestbed.DATASET))
             .result()
             .path("generation")
             .asText();
     testbed.awaitDatasetCopies(leader, next);
-    for (Member member : testbed.cluster().members()) {
+    for (DaemonMember member : testbed.cluster().members()) {
       assertThat(testbed.generationsOnDisk(member, Set.of(next)))
           .containsEntry(next, TreeListing.of(testbed.dataset(leader)));
     }
   }
 
   /** Checks the history and the live files, then restores every version, oldest first. */
-  private static void assertFileHistory(Testbed testbed, Member leader, JsonNode expected) {
+  private static void assertFileHistory(
+      ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
     List<JsonNode> versions = list(expected.required("fileVersions"));
     Map<String, SortedMap<String, String>> trees = trees(expected.required("fileTrees"));
     JsonNode live = versions.get(0).path("number");
     assertLiveFiles(testbed, live.asLong(), trees.get(live.asText()));
-    for (Member member : testbed.cluster().members()) {
-      assertThat(Requests.fileVersions(member))
+    for (DaemonMember member : testbed.cluster().members()) {
+      assertThat(TestbedRequests.fileVersions(member))
           .as("file history on %s", member.name())
           .map(version -> withFieldsOf(versions, version))
           .isEqualTo(versions);
@@ -196,16 +200,17 @@ class ReleasedClusterTest {
         (number, tree) -> {
           ObjectNode restore =
               request("files-restore")
-                  .put("set", Testbed.FILE_SET)
+                  .put("set", ReleaseTestbed.FILE_SET)
                   .put("number", Long.valueOf(number));
-          JsonNode restored = Requests.require(leader, restore).result();
+          JsonNode restored = TestbedRequests.sendExpectingSuccess(leader, restore).result();
           assertLiveFiles(testbed, restored.path("number").asLong(), tree);
         });
   }
 
-  private static void assertLiveFiles(Testbed testbed, long version, Map<String, String> tree) {
+  private static void assertLiveFiles(
+      ReleaseTestbed testbed, long version, Map<String, String> tree) {
     testbed.awaitFileVersion(version);
-    for (Member member : testbed.cluster().members()) {
+    for (DaemonMember member : testbed.cluster().members()) {
       assertThat(TreeListing.of(testbed.fileSet(member)))
           .as("files of version %d on %s", version, member.name())
           .isEqualTo(tree);
@@ -239,24 +244,24 @@ class ReleasedClusterTest {
   }
 
   /** The log of the first release also says that the farm "extra" is to be collected. */
-  private Cluster firstReleaseCluster(NetworkNamespace network, Released released)
+  private DaemonCluster firstReleaseCluster(NetworkNamespace network, ReleasedDataArchive released)
       throws Exception {
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .members("n1", "n2", "n3")
-            .line("cluster.name = bars")
+            .addConfigLine("cluster.name = bars")
             .farm("extra", Farms.LASTING);
     List<Host> hosts = new ArrayList<>();
     for (int i = 1; i <= 3; i++) {
       String address = "10.99.0." + i;
-      network.address(address);
+      network.addAddress(address);
       hosts.add(new Host(address, List.of("ip", "netns", "exec", network.name())));
-      spec.line(
+      spec.addConfigLine(
           "cluster.members.n%d.address = \"%s:%d\"".formatted(i, address, FIRST_PORT + i - 1));
     }
-    Cluster cluster = spec.on(hosts).build();
-    for (Member member : cluster.members()) {
-      Files.move(released.member(member.name()), member.data());
+    DaemonCluster cluster = spec.onHosts(hosts).build();
+    for (DaemonMember member : cluster.members()) {
+      Files.move(released.member(member.name()), member.dataDirectory());
     }
     return cluster;
   }

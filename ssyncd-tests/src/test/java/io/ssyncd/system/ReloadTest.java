@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,43 +25,44 @@ class ReloadTest {
   @TempDir Path dir;
 
   @Test
-  void whatCanChangeDoesAndTheRestIsNamed() throws Exception {
+  void reloadAppliesReloadableSettingsAndListsThoseNeedingRestart() throws Exception {
     ClusterSpec spec =
         ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).farm("f2", Farms.ONE_SERVICE);
-    try (Cluster cluster = spec.build()) {
-      for (Member each : cluster.members()) {
+    try (DaemonCluster cluster = spec.build()) {
+      for (DaemonMember each : cluster.members()) {
         each.reconfigure(FARM_2, "#" + FARM_2); // for now
       }
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", 50);
-      leader.pound("f2").traffic("early-", 20);
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", 50);
+      leader.pound("f2").generateTraffic("early-", 20);
       cluster.awaitSessions("f1", 50);
-      assertThat(leader.ctl("reload").ok().out()).startsWith("No settings have changed.\n");
+      assertThat(leader.runCtl("reload").assertSuccess().out())
+          .startsWith("No settings have changed.\n");
 
       Path hook = hook();
-      for (Member each : cluster.members()) {
+      for (DaemonMember each : cluster.members()) {
         each.reconfigure("#" + FARM_2, FARM_2);
         each.reconfigure(
             "recent { enabled = false }",
             "recent { enabled = false }\nhooks { any = \""
                 + hook
                 + "\" }\nhttp.thinning.fraction = 10\npromotion.deadline = 7 s");
-        Command.Result answer = each.ctl("-o", "json", "reload").ok();
+        ExternalCommand.Result answer = each.runCtl("-o", "json", "reload").assertSuccess();
         JsonSchema.of("reload").check(new ObjectMapper().readTree(answer.out()));
         assertThat(answer.out()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
-        assertThat(each.ctl("reload").ok().out())
+        assertThat(each.runCtl("reload").assertSuccess().out())
             .startsWith("needs a restart: promotion.deadline\n");
       }
       cluster.awaitSessions("f2", 20);
       cluster.awaitSessions("f1", 50);
 
-      leader.ctl("switch", "backup").ok();
-      Member next = cluster.awaitLeader();
+      leader.runCtl("switch", "backup").assertSuccess();
+      DaemonMember next = cluster.awaitLeader();
       cluster.awaitThat("the hook is run", () -> Files.exists(dir.resolve(next.name() + ".heard")));
       cluster.awaitSessions("f1", 50);
 
       next.reconfigure("promotion.deadline = 7 s", "promotion.deadline = soon");
-      Command.Result refused = next.ctl("reload");
+      ExternalCommand.Result refused = next.runCtl("reload");
       assertThat(refused.exit()).isEqualTo(78);
       assertThat(refused.err()).contains("ssyncd.conf:", "promotion.deadline");
     }

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,20 +24,20 @@ class ResidentMemoryTest {
 
   /** As the distribution starts it: no option of the JVM is ours. */
   @Test
-  void aDaemonWithAHundredThousandSessionsHoldsUnder400MbResident() {
-    try (Cluster cluster =
+  void residentMemoryStaysUnder400MbWithHundredThousandSessions() {
+    try (DaemonCluster cluster =
         ClusterSpec.in(dir)
             .farm("f1", Farms.THREE_SERVICES)
             .environment("SSYNCD_JAVA_OPTS", "")
             .build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", SESSIONS);
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
-      Member follower = cluster.followers().get(0);
-      follower.ctl("write", "http").ok();
+      DaemonMember follower = cluster.followers().get(0);
+      follower.runCtl("write", "http").assertSuccess();
       assertThat(follower.pound("f1").sessions()).hasSize(SESSIONS);
 
-      for (Member member : cluster.members()) {
+      for (DaemonMember member : cluster.members()) {
         log.info(
             "{}: {} MB resident, {} MB at most",
             member == leader ? "leader" : member == follower ? "follower that wrote" : "follower",

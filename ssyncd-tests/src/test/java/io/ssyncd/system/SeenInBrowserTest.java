@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.Browser;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.L4Farm;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.net.URI;
@@ -62,36 +62,41 @@ class SeenInBrowserTest {
 
   @Test
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
-  void theClusterIsSeenHealthyDegradedAndAfterAFailover() throws IOException {
-    assumeTrue(Browser.installed(), "there is a chromium");
+  void statusPageShowsHealthyDegradedAndPostFailoverStates() throws IOException {
+    assumeTrue(Browser.isInstalled(), "there is a chromium");
     Files.createDirectories(PICTURES);
     List<Host> hosts = Host.onLoopback(3);
-    ClusterSpec spec = ClusterSpec.in(dir).on(hosts).farm(FARM, Farms.THREE_SERVICES);
+    ClusterSpec spec = ClusterSpec.in(dir).onHosts(hosts).farm(FARM, Farms.THREE_SERVICES);
     for (int i = 0; i < hosts.size(); i++) {
       String listen = "metrics.listen = \"" + hosts.get(i).address() + ":" + PORT + "\"";
-      spec.lineOf("lb" + (i + 1), listen);
+      spec.addMemberConfigLine("lb" + (i + 1), listen);
     }
-    try (Cluster cluster = spec.build();
+    try (DaemonCluster cluster = spec.build();
         Browser browser = new Browser(dir)) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound(FARM).traffic("secret-", SESSIONS);
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound(FARM).generateTraffic("secret-", SESSIONS);
       cluster.awaitSessions(FARM, SESSIONS);
-      Member watched = cluster.followers().get(0);
+      DaemonMember watched = cluster.followers().get(0);
 
       browser.open(
-          page(watched), state("healthy") + " && " + says("300") + " && " + says(ALL_THE_SAME));
+          page(watched),
+          state("healthy")
+              + " && "
+              + pageContainsScript("300")
+              + " && "
+              + pageContainsScript(ALL_THE_SAME));
       browser.await("document.querySelector('tbody button') !== null"); // services come with curves
-      assertThat(seen(browser, "healthy"))
+      assertThat(takeScreenshotsAndReadPage(browser, "healthy"))
           .contains(leader.name() + " is the leader. " + ALL_THE_SAME, FARM_AS_TEXT)
           .doesNotContain("<img", "secret-");
-      whatIsNotThereIsNotSaidToBe(browser, leader);
-      showsCasesThatThisClusterDoesNotHave(browser);
-      everyControlIsReachedAndSeen(browser);
+      assertLaggingMembersAreNotShownInSync(browser, leader);
+      assertRendersSimulatedStatuses(browser);
+      assertControlsHaveVisibleKeyboardFocus(browser);
 
       kill(leader);
-      Member heir = cluster.awaitLeader();
-      browser.await(state("degraded") + " && " + says("member-unreachable"));
-      assertThat(seen(browser, "degraded"))
+      DaemonMember successor = cluster.awaitLeader();
+      browser.await(state("degraded") + " && " + pageContainsScript("member-unreachable"));
+      assertThat(takeScreenshotsAndReadPage(browser, "degraded"))
           .contains(leader.name() + " is unreachable. Replication continues, but")
           .contains("What to do: ");
       assertThat(browser.evaluate("document.querySelector('#warnings li').textContent").asText())
@@ -101,23 +106,25 @@ class SeenInBrowserTest {
       browser.await(
           state("healthy")
               + " && "
-              + says(leader.name() + " → " + heir.name())
+              + pageContainsScript(leader.name() + " → " + successor.name())
               + " && "
-              + says(ALL_THE_SAME));
-      assertThat(seen(browser, "failover")).contains(heir.name() + " is the leader. ");
+              + pageContainsScript(ALL_THE_SAME));
+      assertThat(takeScreenshotsAndReadPage(browser, "failover"))
+          .contains(successor.name() + " is the leader. ");
 
       kill(watched);
       browser.await(state("silent"));
-      assertThat(seen(browser, "silent")).contains("does not respond. The data below is from ");
+      assertThat(takeScreenshotsAndReadPage(browser, "silent"))
+          .contains("does not respond. The data below is from ");
     }
   }
 
   @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void countsEveryKindAndFollowsTheVipThroughAFailover() throws Exception {
-    assumeTrue(Browser.installed(), "chromium is installed");
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    assumeTrue(KeepalivedProcess.installed(), "keepalived is installed");
+  void statusPageCountsAllRecordKindsAndShowsVipHolderAcrossFailover() throws Exception {
+    assumeTrue(Browser.isInstalled(), "chromium is installed");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "keepalived is installed");
     String manual = System.getenv(SCREENSHOTS);
     Files.createDirectories(PICTURES);
     Path pictures = manual == null ? PICTURES : Path.of(manual);
@@ -131,11 +138,11 @@ class SeenInBrowserTest {
       BalancerNetwork network = balancers.network();
       for (NetworkNamespace balancer : network.namespaces()) {
         balancer.run("sysctl", "-qw", "net.ipv4.ip_forward=1");
-        L4Farm.load(balancer, Path.of("..", "deploy", "examples", "nftables-farm.nft"));
+        L4Farm.loadNftRules(balancer, Path.of("..", "deploy", "examples", "nftables-farm.nft"));
       }
       balancers.start();
-      Member leader = balancers.awaitMaster();
-      Member watched = balancers.cluster().followers().get(1);
+      DaemonMember leader = balancers.awaitMaster();
+      DaemonMember watched = balancers.cluster().followers().get(1);
       try (Browser browser = network.of(watched).call(() -> new Browser(dir))) {
         addElements(network.of(leader), 0);
         browser.open(URI.create("http://127.0.0.1:" + PORT + "/"), state("healthy"));
@@ -149,20 +156,20 @@ class SeenInBrowserTest {
         assertThat(row(browser, watched)).containsEntry("Holds VIP", "no");
 
         Files.writeString(
-            network.of(leader).recentTables().resolve(VipCluster.TABLE), "+203.0.113.1");
+            network.of(leader).recentTablesDirectory().resolve(VipCluster.TABLE), "+203.0.113.1");
         // The manual's chart needs more samples than the assertions do.
         int rounds = manual == null ? 1 : 4;
         for (int round = 1; round <= rounds; round++) {
-          leader.pound(VipCluster.FARM).traffic("secret-" + round + "-", SESSIONS);
+          leader.pound(VipCluster.FARM).generateTraffic("secret-" + round + "-", SESSIONS);
           addElements(network.of(leader), round);
           awaitRecords(browser, 101 + round * (SESSIONS + 100));
         }
-        assertThat(browser.document())
+        assertThat(browser.documentHtml())
             .contains(" Pound sessions", "1 xt_recent entry", " nftables elements", "backend 0x200")
             .doesNotContain("secret-", "203.0.113.1", "10.9.0.");
 
-        balancers.die(leader);
-        Member successor = balancers.cluster().awaitLeader();
+        balancers.crashHost(leader);
+        DaemonMember successor = balancers.cluster().awaitLeader();
         browser.await(summary("VIP holder") + " === '" + successor.name() + "'");
         browser.await("status.members.some(member => member.lastContactMs >= 10000)");
         assertThat(browser.evaluate("document.querySelector('tr.down th').textContent").asText())
@@ -172,18 +179,20 @@ class SeenInBrowserTest {
             .containsEntry("Uptime", "–")
             .hasEntrySatisfying(
                 "Last contact", text -> assertThat(text).matches("\\d+ (s|min) ago"));
-        seen(browser, "vip-degraded");
-        browser.window(375, 700, true);
-        browser.picture(pictures.resolve("status-page-phone.png"), bottomOf(browser, "members"));
+        takeScreenshotsAndReadPage(browser, "vip-degraded");
+        browser.setViewport(375, 700, true);
+        browser.saveScreenshot(
+            pictures.resolve("status-page-phone.png"), bottomOf(browser, "members"));
 
-        balancers.boot(leader);
+        balancers.bootHost(leader);
         browser.await(state("healthy"));
         addElements(network.of(balancers.awaitMaster()), rounds + 1);
         awaitRecords(browser, 201 + rounds * (SESSIONS + 100));
-        browser.await(state("healthy") + " && " + says(ALL_THE_SAME));
-        browser.window(1100, 900, false);
-        browser.picture(pictures.resolve("status-page.png"), bottomOf(browser, "failovers"));
-        assertThat(seen(browser, "vip-healthy")).doesNotContain("class=\"down\"");
+        browser.await(state("healthy") + " && " + pageContainsScript(ALL_THE_SAME));
+        browser.setViewport(1100, 900, false);
+        browser.saveScreenshot(pictures.resolve("status-page.png"), bottomOf(browser, "failovers"));
+        assertThat(takeScreenshotsAndReadPage(browser, "vip-healthy"))
+            .doesNotContain("class=\"down\"");
       }
     }
   }
@@ -215,7 +224,7 @@ class SeenInBrowserTest {
   }
 
   /** Returns a member's cells by their column headings. */
-  private static Map<String, String> row(Browser browser, Member member) {
+  private static Map<String, String> row(Browser browser, DaemonMember member) {
     JsonNode rows =
         browser.evaluate(
             "[...at('members').rows].map(row => [...row.cells].map(cell => cell.textContent))");
@@ -238,18 +247,18 @@ class SeenInBrowserTest {
         .asInt();
   }
 
-  private static void showsCasesThatThisClusterDoesNotHave(Browser browser) {
-    assertThat(saidIf(browser, "status.records = { custom: 7, nft: 1 }", "answers"))
+  private static void assertRendersSimulatedStatuses(Browser browser) {
+    assertThat(textAfterScript(browser, "status.records = { custom: 7, nft: 1 }", "answers"))
         .contains("Records8", "7 custom records", "1 nftables element")
         .doesNotContain("VIP holder");
     assertThat(
-            saidIf(
+            textAfterScript(
                 browser,
                 "status.members[0].holdsVip = status.members[2].holdsVip = true",
                 "answers"))
         .contains("VIP holderlb1, lb3");
     assertThat(
-            saidIf(
+            textAfterScript(
                 browser,
                 "status.members.forEach(each => each.holdsVip = false); status.keepalived.vip ="
                     + " 'elsewhere'",
@@ -258,22 +267,25 @@ class SeenInBrowserTest {
     String unready =
         "Object.assign(status.members[0], { release: null, readiness: { state: 'not-ready',"
             + " subjects: [{ subject: 'nft', state: 'not-ready', reason: '<b>no map' }] } })";
-    assertThat(saidIf(browser, unready, "members")).contains("not readynft: <b>no map", "unknown");
-    browser.await(says(ALL_THE_SAME));
+    assertThat(textAfterScript(browser, unready, "members"))
+        .contains("not readynft: <b>no map", "unknown");
+    browser.await(pageContainsScript(ALL_THE_SAME));
   }
 
   private static String state(String state) {
     return "document.getElementById('state').dataset.state === '" + state + "'";
   }
 
-  private static String says(String text) {
+  private static String pageContainsScript(String text) {
     return "document.body.textContent.includes('" + text + "')";
   }
 
-  private static void whatIsNotThereIsNotSaidToBe(Browser browser, Member leader) {
+  private static void assertLaggingMembersAreNotShownInSync(Browser browser, DaemonMember leader) {
     String its = "status.members.find(each => each.name === '" + leader.name() + "').lagMs = ";
-    assertThat(saidIf(browser, its + "5000", "why")).endsWith(leader.name() + " is catching up.");
-    assertThat(saidIf(browser, its + "null", "why")).endsWith(leader.name() + " is catching up.");
+    assertThat(textAfterScript(browser, its + "5000", "why"))
+        .endsWith(leader.name() + " is catching up.");
+    assertThat(textAfterScript(browser, its + "null", "why"))
+        .endsWith(leader.name() + " is catching up.");
     for (Map.Entry<String, String> sink :
         Map.of(
                 "IDLE", "has not completed yet",
@@ -283,22 +295,23 @@ class SeenInBrowserTest {
       String kept =
           "Object.assign(status.feeds[0], { ingesting: false, sink: '%s' });"
               + "status.materialise.sinks = [{ ...status.feeds[0], lagEntries: 1, paused: null }]";
-      assertThat(saidIf(browser, kept.formatted(sink.getKey()), "feeds")).endsWith(sink.getValue());
+      assertThat(textAfterScript(browser, kept.formatted(sink.getKey()), "feeds"))
+          .endsWith(sink.getValue());
     }
   }
 
   /** What a part of the page says if the daemon has told something else. */
-  private static String saidIf(Browser browser, String told, String part) {
+  private static String textAfterScript(Browser browser, String script, String part) {
     return browser
-        .evaluate(told + "; show(); document.getElementById('" + part + "').textContent")
+        .evaluate(script + "; show(); document.getElementById('" + part + "').textContent")
         .asText();
   }
 
-  private static void everyControlIsReachedAndSeen(Browser browser) {
+  private static void assertControlsHaveVisibleKeyboardFocus(Browser browser) {
     int controls = browser.evaluate("document.querySelectorAll('a, button').length").asInt();
     Set<String> reached = new LinkedHashSet<>();
     for (int i = 0; i < controls; i++) {
-      browser.press("Tab", TAB);
+      browser.pressKey("Tab", TAB);
       reached.add(browser.evaluate("document.activeElement.textContent").asText());
       assertThat(browser.evaluate("getComputedStyle(document.activeElement).outlineStyle").asText())
           .isEqualTo("solid");
@@ -307,28 +320,28 @@ class SeenInBrowserTest {
   }
 
   /** With its Pound, which might stay deaf otherwise. */
-  private static void kill(Member member) {
+  private static void kill(DaemonMember member) {
     member.kill();
     member.pound(FARM).kill();
   }
 
-  private static void start(Member member) {
+  private static void start(DaemonMember member) {
     member.pound(FARM).start();
     member.start();
   }
 
-  private static URI page(Member member) {
+  private static URI page(DaemonMember member) {
     return URI.create("http://" + member.host().address() + ":" + PORT + "/");
   }
 
-  private static String seen(Browser browser, String picture) {
-    browser.window(1100, 900, false);
-    browser.picture(PICTURES.resolve(picture + ".png"));
-    browser.window(375, 700, true);
-    browser.picture(PICTURES.resolve(picture + "-phone.png"));
+  private static String takeScreenshotsAndReadPage(Browser browser, String picture) {
+    browser.setViewport(1100, 900, false);
+    browser.saveScreenshot(PICTURES.resolve(picture + ".png"));
+    browser.setViewport(375, 700, true);
+    browser.saveScreenshot(PICTURES.resolve(picture + "-phone.png"));
     assertThat(browser.evaluate("document.documentElement.scrollWidth").asInt())
         .as("as wide as a phone")
         .isEqualTo(375);
-    return browser.document();
+    return browser.documentHtml();
   }
 }

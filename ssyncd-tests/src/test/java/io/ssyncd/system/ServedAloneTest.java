@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -32,21 +32,21 @@ class ServedAloneTest {
 
   @TempDir Path dir;
   private BalancerNetwork network;
-  private Cluster cluster;
-  private @Nullable Member holder;
+  private DaemonCluster cluster;
+  private @Nullable DaemonMember holder;
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
         ClusterSpec.in(dir)
-            .on(network.hosts())
+            .onHosts(network.hosts())
             .farm("f1", Farms.LASTING)
-            .line("promotion.vip = [\"" + VIP + "\"]")
-            .line("promotion.deadline = 2 s")
+            .addConfigLine("promotion.vip = [\"" + VIP + "\"]")
+            .addConfigLine("promotion.deadline = 2 s")
             // It is not the hold-down that brings leadership to the address here.
-            .line("promotion.hold-down = 10 m")
+            .addConfigLine("promotion.hold-down = 10 m")
             .build();
     cluster.startPounds().start();
   }
@@ -61,27 +61,28 @@ class ServedAloneTest {
     }
   }
 
-  private static Optional<Member> in(String state, List<Member> of) {
+  private static Optional<DaemonMember> findInState(String state, List<DaemonMember> of) {
     return of.stream()
         .filter(one -> one.status().filter(s -> s.path("state").asText().equals(state)).isPresent())
         .findFirst();
   }
 
-  private Member awaitElected(List<Member> of) {
-    return cluster.await("an elected member that is done with its sinks", () -> in("VERIFIED", of));
+  private DaemonMember awaitElected(List<DaemonMember> of) {
+    return cluster.await(
+        "an elected member that is done with its sinks", () -> findInState("VERIFIED", of));
   }
 
   /** Brings the address to whoever is elected, as often as it takes on a busy machine. */
-  private Member awaitServing() {
+  private DaemonMember awaitServing() {
     return cluster.await(
         "a leader that has the address and collects",
         () -> {
-          in("VERIFIED", cluster.members()).ifPresent(this::moveAddress);
-          return in("INGESTING", cluster.members());
+          findInState("VERIFIED", cluster.members()).ifPresent(this::moveVip);
+          return findInState("INGESTING", cluster.members());
         });
   }
 
-  private void moveAddress(Member to) {
+  private void moveVip(DaemonMember to) {
     if (to == holder) {
       return;
     }
@@ -89,7 +90,7 @@ class ServedAloneTest {
       if (holder != null) {
         network.of(holder).run("ip", "addr", "del", VIP + "/32", "dev", "lo");
       }
-      network.of(to).address(VIP);
+      network.of(to).addAddress(VIP);
       holder = to;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -100,22 +101,22 @@ class ServedAloneTest {
   }
 
   @Test
-  void whatOneLearnedAloneIsInTheClusterAlthoughAnotherWasElectedAfterwards() throws Exception {
-    Member first = awaitServing();
-    first.pound("f1").traffic("before-", BEFORE);
+  void sessionsCreatedWithoutQuorumAreReplicatedEvenIfAnotherMemberIsElected() throws Exception {
+    DaemonMember first = awaitServing();
+    first.pound("f1").generateTraffic("before-", BEFORE);
     cluster.awaitSessions("f1", BEFORE);
     List<String> before = first.pound("f1").sessions();
 
-    List<Member> dead = new ArrayList<>(cluster.members());
-    Member survivor = dead.remove(first == dead.get(0) ? 1 : 0);
-    dead.forEach(Member::losePower);
-    moveAddress(survivor);
+    List<DaemonMember> dead = new ArrayList<>(cluster.members());
+    DaemonMember survivor = dead.remove(first == dead.get(0) ? 1 : 0);
+    dead.forEach(DaemonMember::losePower);
+    moveVip(survivor);
 
     cluster.awaitThat(
         "the survivor wrote by itself what it knew",
         () -> survivor.pound("f1").sessions().equals(before));
-    cluster.awaitThat("it says that it serves alone", () -> survivor.warns("served-alone"));
-    assertThat(VipObserver.track(survivor)).isEqualTo(50);
+    cluster.awaitThat("it says that it serves alone", () -> survivor.hasWarning("served-alone"));
+    assertThat(VipObserver.readTrackFile(survivor)).isEqualTo(50);
     assertThat(survivor.status().orElseThrow().path("keepalived").path("trackWhy").asText())
         .contains("no quorum");
 
@@ -124,17 +125,17 @@ class ServedAloneTest {
     cluster.awaitThat(
         "the Pound that took its place was written as well",
         () -> survivor.pound("f1").sessions().equals(before));
-    survivor.pound("f1").traffic("alone-", ALONE);
+    survivor.pound("f1").generateTraffic("alone-", ALONE);
 
     // So that another one is elected.
     survivor.suspend();
     cluster.startPounds();
-    dead.forEach(Member::start);
+    dead.forEach(DaemonMember::start);
     assertThat(awaitElected(dead)).isNotSameAs(survivor);
     survivor.resume();
 
-    cluster.awaitThat("it leads and collects", () -> VipCluster.ingests(survivor));
+    cluster.awaitThat("it leads and collects", () -> VipCluster.isIngesting(survivor));
     cluster.awaitSessions("f1", BEFORE + ALONE);
-    cluster.awaitThat("it owes nothing any more", () -> !survivor.warns("served-alone"));
+    cluster.awaitThat("it owes nothing any more", () -> !survivor.hasWarning("served-alone"));
   }
 }

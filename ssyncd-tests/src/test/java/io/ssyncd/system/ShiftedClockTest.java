@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -34,24 +34,24 @@ class ShiftedClockTest {
 
   @TempDir Path dir;
   private BalancerNetwork network;
-  private Cluster cluster;
-  private Member leader;
+  private DaemonCluster cluster;
+  private DaemonMember leader;
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    String problem = Cluster.noMovableClocks().orElse("");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that are off: " + problem);
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
-      balancer.recentTable("T4", false);
+      balancer.createRecentTable("T4", false);
     }
-    cluster = ClusterSpec.in(dir).on(network.hosts()).movableClocks().recent().build();
+    cluster = ClusterSpec.in(dir).onHosts(network.hosts()).movableClocks().enableRecent().build();
     leader = cluster.member("lb1");
-    cluster.clockJumps(leader, AHEAD);
+    cluster.shiftClock(leader, AHEAD);
     cluster.start().awaitLeader();
     cluster.awaitThat(
-        "lb1 leads", () -> leader.ctl("switch", "master").exit() == 0 && leads(leader));
+        "lb1 leads", () -> leader.runCtl("switch", "master").exit() == 0 && leads(leader));
     cluster.awaitLeader();
   }
 
@@ -65,7 +65,7 @@ class ShiftedClockTest {
     }
   }
 
-  private static boolean leads(Member member) {
+  private static boolean leads(DaemonMember member) {
     return member
         .status()
         .filter(status -> status.path("state").asText().equals("INGESTING"))
@@ -73,8 +73,8 @@ class ShiftedClockTest {
   }
 
   /** When the client was seen last, as a member's table says. */
-  private static double lastSeenMs(Member member) {
-    String shown = member.ctl("-o", "json", "show", "recent", "T4").ok().out();
+  private static double lastSeenMs(DaemonMember member) {
+    String shown = member.runCtl("-o", "json", "show", "recent", "T4").assertSuccess().out();
     try {
       for (JsonNode item : JSON.readTree(shown).path("items")) {
         if (item.path("address").asText().equals(CLIENT)) {
@@ -87,7 +87,7 @@ class ShiftedClockTest {
     throw new IllegalStateException(member.name() + " holds no entry of " + CLIENT + ": " + shown);
   }
 
-  private static double clockErrorMs(Member shownBy, Member of) {
+  private static double clockErrorMs(DaemonMember shownBy, DaemonMember of) {
     for (JsonNode member : shownBy.status().orElseThrow().path("members")) {
       if (member.path("name").asText().equals(of.name())) {
         return member.path("clockErrorMs").asDouble(Double.NaN);
@@ -97,32 +97,32 @@ class ShiftedClockTest {
   }
 
   @Test
-  void theHeirTellsWhatItSawInItsOwnTime() throws Exception {
-    for (Member follower : cluster.followers()) {
+  void newLeaderConvertsTimestampsToItsOwnClock() throws Exception {
+    for (DaemonMember follower : cluster.followers()) {
       cluster.awaitThat(
-          follower.name() + " warns of lb1's clock", () -> follower.warns("clock-offset"));
+          follower.name() + " warns of lb1's clock", () -> follower.hasWarning("clock-offset"));
     }
     NetworkNamespace kernel = network.of(leader);
-    kernel.address(CLIENT);
+    kernel.addAddress(CLIENT);
     long before = System.currentTimeMillis();
-    kernel.packets(CLIENT, 1);
+    kernel.sendPackets(CLIENT, 1);
     long after = System.currentTimeMillis();
     cluster.awaitCount("recent", "T4", 1);
-    Member follower = cluster.followers().get(0);
+    DaemonMember follower = cluster.followers().get(0);
     double error =
         cluster.followers().stream().mapToDouble(m -> clockErrorMs(m, leader)).max().orElseThrow();
     assertThat(lastSeenMs(follower)).isGreaterThan(after + AHEAD.toMillis() / 2);
 
     leader.losePower();
-    Member heir = cluster.awaitLeader();
+    DaemonMember successor = cluster.awaitLeader();
 
     double slack = TICK_AND_ONE_MS + error;
-    for (Member member : cluster.running()) {
+    for (DaemonMember member : cluster.running()) {
       cluster.awaitThat(
-          member.name() + " has it in " + heir.name() + "'s time",
+          member.name() + " has it in " + successor.name() + "'s time",
           () -> lastSeenMs(member) < after + AHEAD.toMillis() / 2);
       assertThat(lastSeenMs(member)).isBetween(before - slack, after + slack);
     }
-    assertThat(heir.output()).contains("Correcting the timestamps");
+    assertThat(successor.output()).contains("Correcting the timestamps");
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.system;
 
-import io.ssyncd.testkit.Cluster;
+import io.ssyncd.testkit.DaemonCluster;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.LifecycleMethodExecutionExceptionHandler;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
@@ -14,10 +14,10 @@ public final class ShowsLogsOnFailure
     implements TestExecutionExceptionHandler, LifecycleMethodExecutionExceptionHandler {
 
   /** What the daemons said until then. */
-  private static final class Daemons extends Exception {
+  private static final class DaemonLogs extends Exception {
     private static final long serialVersionUID = 1;
 
-    private Daemons(String description) {
+    private DaemonLogs(String description) {
       super(description, null, false, false);
     }
   }
@@ -48,9 +48,10 @@ public final class ShowsLogsOnFailure
 
   /** A wait that failed has them in its message; a skipped test has not failed. */
   private static Throwable withLogs(Throwable failure) {
-    boolean shown = String.valueOf(failure.getMessage()).contains(Cluster.HEADLINE);
+    boolean shown =
+        String.valueOf(failure.getMessage()).contains(DaemonCluster.MEMBER_HEADING_PREFIX);
     if (!shown && !(failure instanceof TestAbortedException)) {
-      failure.addSuppressed(new Daemons(Cluster.describeAll()));
+      failure.addSuppressed(new DaemonLogs(DaemonCluster.describeAll()));
     }
     return failure;
   }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,13 +29,13 @@ class SnapshotFileTest {
   private static final int SESSIONS = 500;
 
   @TempDir static Path dir;
-  private static Cluster cluster;
+  private static DaemonCluster cluster;
 
   @BeforeAll
   static void start() {
     cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build();
-    Member leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic("client-", SESSIONS);
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("client-", SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
   }
 
@@ -44,15 +44,15 @@ class SnapshotFileTest {
     cluster.close();
   }
 
-  private static Path save(Member by, String name) {
+  private static Path save(DaemonMember by, String name) {
     Path file = dir.resolve(name);
-    by.ctl("snapshot", "save", file.toString()).ok();
+    by.runCtl("snapshot", "save", file.toString()).assertSuccess();
     return file;
   }
 
   @Test
-  void aSavedTableIsWholePrivateAndNotOverwrittenByChance() throws IOException {
-    Member follower = cluster.followers().get(0);
+  void savedSnapshotIsCompletePrivateAndOverwrittenOnlyWithForce() throws IOException {
+    DaemonMember follower = cluster.followers().get(0);
     Path file = save(follower, "first.saved");
 
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
@@ -60,52 +60,57 @@ class SnapshotFileTest {
     try (Stream<Path> files = Files.list(dir)) {
       assertThat(files.map(Path::toString)).noneMatch(name -> name.endsWith(".part"));
     }
-    Command.Result again = follower.ctl("snapshot", "save", file.toString());
+    ExternalCommand.Result again = follower.runCtl("snapshot", "save", file.toString());
     assertThat(again.exit()).isEqualTo(73);
     assertThat(again.err()).contains("--force");
     JsonNode saved =
         JSON.readTree(
-            follower.ctl("-o", "json", "snapshot", "save", "--force", file.toString()).ok().out());
+            follower
+                .runCtl("-o", "json", "snapshot", "save", "--force", file.toString())
+                .assertSuccess()
+                .out());
     assertThat(saved.path("http").asInt()).isEqualTo(SESSIONS);
-    assertThat(follower.ctl("snapshot", "save", "/nowhere/at/all").exit()).isEqualTo(73);
+    assertThat(follower.runCtl("snapshot", "save", "/nowhere/at/all").exit()).isEqualTo(73);
   }
 
   @Test
-  void damageIsRefusedWithItsPlaceAndNothingChanges() throws IOException {
-    Member follower = cluster.followers().get(0);
+  void restoreRejectsCorruptFileWithByteOffsetAndKeepsState() throws IOException {
+    DaemonMember follower = cluster.followers().get(0);
     byte[] bytes = Files.readAllBytes(save(follower, "second.saved"));
     bytes[bytes.length / 2] ^= 1;
     Path damaged = Files.write(dir.resolve("damaged.saved"), bytes);
 
-    Command.Result refused = follower.ctl("snapshot", "restore", damaged.toString());
+    ExternalCommand.Result refused = follower.runCtl("snapshot", "restore", damaged.toString());
 
     assertThat(refused.exit()).isEqualTo(65);
     assertThat(refused.err()).contains("before byte ");
-    assertThat(follower.ctl("snapshot", "restore", dir.resolve("absent").toString()).exit())
+    assertThat(follower.runCtl("snapshot", "restore", dir.resolve("absent").toString()).exit())
         .isEqualTo(66);
     cluster.awaitSessions("f1", SESSIONS);
   }
 
   @Test
-  void whatWasClearedComesBackOnAllMembersAndInTheLeadersPound() {
-    Member leader = cluster.awaitLeader();
-    Member follower = cluster.followers().get(1);
+  void restoreReturnsClearedSessionsToAllMembersAndTheLeadersPound() {
+    DaemonMember leader = cluster.awaitLeader();
+    DaemonMember follower = cluster.followers().get(1);
     Path file = save(leader, "third.saved");
     List<String> before = leader.pound("f1").sessions();
-    follower.ctl("clear", "http").ok();
+    follower.runCtl("clear", "http").assertSuccess();
     cluster.awaitThat(
         "cleared everywhere",
         () ->
             cluster.statuses().stream()
                 .allMatch(s -> s.path("sessions").path("http").path("f1").asInt() == 0));
 
-    Command.Result restored = follower.ctl("snapshot", "restore", file.toString()).ok();
+    ExternalCommand.Result restored =
+        follower.runCtl("snapshot", "restore", file.toString()).assertSuccess();
 
     assertThat(restored.err()).contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
     cluster.awaitSessions("f1", SESSIONS);
     assertThat(leader.pound("f1").sessions()).containsAll(before);
-    assertThat(follower.ctl("digest").exit()).isZero();
-    assertThat(follower.ctl("snapshot", "abandon").ok().err()).contains("no unfinished restore");
+    assertThat(follower.runCtl("digest").exit()).isZero();
+    assertThat(follower.runCtl("snapshot", "abandon").assertSuccess().err())
+        .contains("no unfinished restore");
   }
 }

@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static java.util.concurrent.CompletableFuture.supplyAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -37,17 +37,20 @@ class SnapshotKillsTest {
   private static final int KILLS = 4;
 
   @TempDir static Path dir;
-  private static Cluster cluster;
+  private static DaemonCluster cluster;
   private final SplittableRandom random = new SplittableRandom(SEED);
 
   @BeforeAll
   static void start() {
     log.info("seed {}", SEED);
     cluster =
-        ClusterSpec.in(dir).line("cluster.durability = fsync").farm("f1", Farms.LASTING).build();
-    Member leader = cluster.startPounds().start().awaitLeader();
+        ClusterSpec.in(dir)
+            .addConfigLine("cluster.durability = fsync")
+            .farm("f1", Farms.LASTING)
+            .build();
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {
-      leader.pound("f1").traffic("upto-" + held + "-", 10_000);
+      leader.pound("f1").generateTraffic("upto-" + held + "-", 10_000);
       cluster.awaitSessions("f1", held);
     }
   }
@@ -58,9 +61,9 @@ class SnapshotKillsTest {
   }
 
   /** Whether a file is a whole one; a restore of what is held already changes nothing. */
-  private static void restores(Path file) {
-    Member by = cluster.followers().get(0);
-    assertThat(by.ctl("snapshot", "restore", file.toString()).ok().err())
+  private static void assertRestorable(Path file) {
+    DaemonMember by = cluster.followers().get(0);
+    assertThat(by.runCtl("snapshot", "restore", file.toString()).assertSuccess().err())
         .contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
     cluster.awaitSessions("f1", SESSIONS);
@@ -72,20 +75,20 @@ class SnapshotKillsTest {
    *
    * @return whether the command was broken off
    */
-  private boolean killedMeanwhile(Member member, BooleanSupplier begun, String... words) {
-    CompletableFuture<Command.Result> command = supplyAsync(() -> member.ctl(words));
+  private boolean killDuringCommand(DaemonMember member, BooleanSupplier begun, String... words) {
+    CompletableFuture<ExternalCommand.Result> command = supplyAsync(() -> member.runCtl(words));
     cluster.awaitThat("it begins, or is done", () -> command.isDone() || begun.getAsBoolean());
     long end = System.nanoTime() + random.nextInt(20) * 1_000_000L;
     while (System.nanoTime() - end < 0 && !command.isDone()) {
       Thread.onSpinWait();
     }
     member.kill();
-    Command.Result result = command.join();
+    ExternalCommand.Result result = command.join();
     log.info("{} killed meanwhile: exit {}: {}", member.name(), result.exit(), result.err());
     return result.exit() != 0;
   }
 
-  private static boolean partOf(Path target) {
+  private static boolean hasPartialFile(Path target) {
     String name = target.getFileName().toString();
     try (Stream<Path> files = Files.list(dir)) {
       return files
@@ -97,57 +100,62 @@ class SnapshotKillsTest {
   }
 
   @Test
-  void aSaveThatIsBrokenOffLeavesTheOldFileOrAWholeNewOne() {
+  void interruptedSaveLeavesTheOldFileOrACompleteNewFile() {
     Path kept = dir.resolve("kept.saved");
-    cluster.followers().get(0).ctl("snapshot", "save", kept.toString()).ok();
-    int brokenOff = 0;
+    cluster.followers().get(0).runCtl("snapshot", "save", kept.toString()).assertSuccess();
+    int interruptedCount = 0;
     for (int kill = 1; kill <= KILLS; kill++) {
-      Member by = cluster.followers().get(0);
+      DaemonMember by = cluster.followers().get(0);
       Path fresh = dir.resolve("fresh" + kill + ".saved");
       Path target = kill % 2 == 0 ? kept : fresh;
-      brokenOff +=
-          killedMeanwhile(
-                  by, () -> partOf(target), "snapshot", "save", "--force", target.toString())
+      interruptedCount +=
+          killDuringCommand(
+                  by,
+                  () -> hasPartialFile(target),
+                  "snapshot",
+                  "save",
+                  "--force",
+                  target.toString())
               ? 1
               : 0;
       by.start();
       cluster.awaitSessions("f1", SESSIONS);
       assertThat(kept).exists();
       if (Files.exists(target)) {
-        restores(target);
+        assertRestorable(target);
       }
     }
-    assertThat(brokenOff).as("saves that were broken off").isPositive();
+    assertThat(interruptedCount).as("saves that were broken off").isPositive();
   }
 
   @Test
-  void aRestoreThatIsBrokenOffLeavesTheTableAsItWasOrAsItWasSaved() {
+  void interruptedRestoreLeavesThePreviousOrTheSavedState() {
     Path file = dir.resolve("restored.saved");
-    cluster.followers().get(1).ctl("snapshot", "save", file.toString()).ok();
-    int brokenOff = 0;
+    cluster.followers().get(1).runCtl("snapshot", "save", file.toString()).assertSuccess();
+    int interruptedCount = 0;
     for (int kill = 1; kill <= KILLS; kill++) {
-      Member by = kill % 2 == 0 ? cluster.awaitLeader() : cluster.followers().get(0);
-      Member witness =
+      DaemonMember by = kill % 2 == 0 ? cluster.awaitLeader() : cluster.followers().get(0);
+      DaemonMember witness =
           cluster.running().stream().filter(one -> one != by).findFirst().orElseThrow();
       boolean broken =
-          killedMeanwhile(
+          killDuringCommand(
               by,
-              () -> witness.warns("restore-unfinished"),
+              () -> witness.hasWarning("restore-unfinished"),
               "snapshot",
               "restore",
               file.toString());
-      brokenOff += broken ? 1 : 0;
+      interruptedCount += broken ? 1 : 0;
       by.start();
-      Member leader = cluster.awaitLeader();
+      DaemonMember leader = cluster.awaitLeader();
       cluster.awaitSessions("f1", SESSIONS);
-      if (leader.warns("restore-unfinished")) {
+      if (leader.hasWarning("restore-unfinished")) {
         assertThat(broken).isTrue();
-        leader.ctl("snapshot", "abandon").ok();
-        cluster.awaitThat("it is abandoned", () -> !leader.warns("restore-unfinished"));
+        leader.runCtl("snapshot", "abandon").assertSuccess();
+        cluster.awaitThat("it is abandoned", () -> !leader.hasWarning("restore-unfinished"));
       }
-      assertThat(leader.ctl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exit()).isZero();
     }
-    assertThat(brokenOff).as("restores that were broken off").isPositive();
-    restores(file);
+    assertThat(interruptedCount).as("restores that were broken off").isPositive();
+    assertRestorable(file);
   }
 }

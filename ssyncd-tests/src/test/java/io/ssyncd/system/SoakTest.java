@@ -3,9 +3,9 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -53,11 +53,11 @@ class SoakTest {
 
   @TempDir Path dir;
 
-  private Cluster cluster;
-  private SoakWatch watch;
-  private SoakFaults faults;
+  private DaemonCluster cluster;
+  private SoakMonitor watch;
+  private SoakFaultInjector faults;
   private final SoakTraffic traffic = new SoakTraffic();
-  private final SoakFigures figures = new SoakFigures();
+  private final SoakResourceUsage resourceUsage = new SoakResourceUsage();
   private CompletableFuture<Void> sampling = CompletableFuture.completedFuture(null);
   private long start;
   private long nextFault;
@@ -66,7 +66,7 @@ class SoakTest {
 
   @Test
   @Timeout(value = 5, unit = TimeUnit.HOURS)
-  void underFaultsNothingIsLostNothingStandsStillNothingGrows() {
+  void randomFaultsCauseNoDataLossCommitStallOrResourceLeak() {
     log.info("-Dssyncd.seed={} -Dssyncd.soak.minutes={}", SEED, LENGTH.toMinutes());
     cluster =
         ClusterSpec.in(dir)
@@ -75,19 +75,22 @@ class SoakTest {
             .farm(SoakTraffic.MARKS, "2x86400")
             .environment("SSYNCD_JAVA_OPTS", "")
             .build();
-    try (Cluster closed = cluster) {
+    try (DaemonCluster closed = cluster) {
       closed.startPounds().start().awaitLeader();
-      watch = SoakWatch.begin(cluster, SoakTraffic.FARM);
-      try (SoakWatch ended = watch) {
-        faults = new SoakFaults(cluster, ended, SEED);
+      watch = SoakMonitor.begin(cluster, SoakTraffic.FARM);
+      try (SoakMonitor ended = watch) {
+        faults = new SoakFaultInjector(cluster, ended, SEED);
         soak();
         sampling.join();
         report();
-        assertThat(watch.stall().length()).as("stall " + watch.stall()).isLessThan(LONGEST_STALL);
+        assertThat(watch.longestCommitStall().length())
+            .as("stall " + watch.longestCommitStall())
+            .isLessThan(LONGEST_STALL);
       }
       assertNothingIsLost();
-      assertAllExpires();
-      assertThat(figures.growth(faults.elder().name(), LENGTH.toSeconds())).isEmpty();
+      assertAllSessionsExpire();
+      assertThat(resourceUsage.growth(faults.longLivedMember().name(), LENGTH.toSeconds()))
+          .isEmpty();
     }
   }
 
@@ -110,12 +113,12 @@ class SoakTest {
   /** Whether the cluster is whole and the last fault is over. */
   private boolean tick() {
     faults.tick();
-    Optional<Member> leader = leader();
-    leader.filter(member -> !faults.suspends(member)).ifPresent(traffic::tick);
-    boolean whole = faults.over() && watch.whole(cluster.members().size());
+    Optional<DaemonMember> leader = leader();
+    leader.filter(member -> !faults.isSuspended(member)).ifPresent(traffic::tick);
+    boolean whole = faults.isIdle() && watch.allMembersFollowLeader(cluster.members().size());
     long late = System.nanoTime() - nextFault;
     if (late >= 0 && whole && leader.isPresent()) {
-      strikeWhenMarked(leader.get());
+      injectFaultAfterMarkersCommit(leader.get());
     }
     assertThat(Duration.ofNanos(late))
         .withFailMessage(() -> "not whole after a fault: " + watch.report() + cluster.describe())
@@ -127,15 +130,15 @@ class SoakTest {
   }
 
   /** Before each fault the leader's Pound must hold all marks so far, and gets new ones. */
-  private void strikeWhenMarked(Member leader) {
+  private void injectFaultAfterMarkersCommit(DaemonMember leader) {
     if (!marking) {
-      assertThat(traffic.missing(leader)).as("marks missing at " + leader.name()).isEmpty();
-      traffic.mark(leader);
+      assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
+      traffic.createMarkerSessions(leader);
       marking = true;
-    } else if (traffic.acknowledged(count(leader, SoakTraffic.MARKS))) {
+    } else if (traffic.confirmMarkers(count(leader, SoakTraffic.MARKS))) {
       marking = false;
       nextFault += FAULT_EVERY.toNanos();
-      faults.strike(leader);
+      faults.injectFault(leader);
     }
   }
 
@@ -143,14 +146,14 @@ class SoakTest {
     nextSample += SAMPLE_EVERY.toNanos();
     long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
     String leader = watch.leader().orElse("");
-    record Taken(Member member, long pid) {}
+    record Taken(DaemonMember member, long pid) {}
     var processes = cluster.members().stream().map(m -> new Taken(m, m.daemon().pid())).toList();
     sampling =
         CompletableFuture.runAsync(
             () ->
                 processes.forEach(
                     one ->
-                        figures.sample(
+                        resourceUsage.sample(
                             one.member,
                             one.pid,
                             seconds,
@@ -158,11 +161,11 @@ class SoakTest {
                             count(one.member, SoakTraffic.FARM))));
   }
 
-  private Optional<Member> leader() {
-    return watch.leader().map(cluster::member).filter(Member::alive);
+  private Optional<DaemonMember> leader() {
+    return watch.leader().map(cluster::member).filter(DaemonMember::isAlive);
   }
 
-  private int count(Member member, String farm) {
+  private int count(DaemonMember member, String farm) {
     return watch.status(member.name()).map(status -> count(status, farm)).orElse(0);
   }
 
@@ -178,25 +181,25 @@ class SoakTest {
         faults.report(),
         traffic.report(),
         watch.report(),
-        figures.table());
+        resourceUsage.table());
   }
 
   private void assertNothingIsLost() {
-    Member leader = cluster.awaitLeader();
+    DaemonMember leader = cluster.awaitLeader();
     cluster.awaitThat(
         "all tables are equal, and hold what the leader's Pound does; what expired as well",
         () -> {
-          JsonNode status = cluster.awaitEqual();
+          JsonNode status = cluster.awaitConvergence();
           return count(status, SoakTraffic.FARM)
               >= leader.pound(SoakTraffic.FARM).sessions().size();
         });
-    JsonNode equal = cluster.awaitCount("http", SoakTraffic.MARKS, traffic.marks());
+    JsonNode equal = cluster.awaitCount("http", SoakTraffic.MARKS, traffic.markerCount());
     log.info("all equal: {} {}", equal.path("sessions").path("http"), equal.path("digest"));
-    assertThat(traffic.missing(leader)).as("marks missing at " + leader.name()).isEmpty();
+    assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
   }
 
   /** No session stays behind that nobody asked for any more. */
-  private void assertAllExpires() {
+  private void assertAllSessionsExpire() {
     Awaitility.await()
         .pollInSameThread()
         .atMost(DRAIN)
@@ -205,6 +208,6 @@ class SoakTest {
                 assertThat(cluster.statuses())
                     .hasSameSizeAs(cluster.members())
                     .allMatch(status -> count(status, SoakTraffic.FARM) == 0));
-    cluster.awaitCount("http", SoakTraffic.MARKS, traffic.marks());
+    cluster.awaitCount("http", SoakTraffic.MARKS, traffic.markerCount());
   }
 }

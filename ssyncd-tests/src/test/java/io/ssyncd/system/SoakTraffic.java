@@ -1,6 +1,6 @@
 package io.ssyncd.system;
 
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashSet;
@@ -37,7 +37,7 @@ final class SoakTraffic {
    */
   private static final Duration SWEEP = Duration.ofSeconds(5);
 
-  private @Nullable Member at;
+  private @Nullable DaemonMember at;
   private long roundEnds;
   private long nextSweep = System.nanoTime();
   private int rounds;
@@ -45,7 +45,7 @@ final class SoakTraffic {
   private int acknowledged;
 
   /** Sends the next round, if it is time or somebody else leads now. */
-  void tick(Member leader) {
+  void tick(DaemonMember leader) {
     long now = System.nanoTime();
     if (now - nextSweep >= 0) {
       nextSweep = now + SWEEP.toNanos();
@@ -74,12 +74,12 @@ final class SoakTraffic {
   }
 
   /** A new rate takes the place of the one before; this is as little as there can be. */
-  private static void stop(Member member) {
+  private static void stop(DaemonMember member) {
     member.pound(FARM).command("rate 1 1 last- 1");
   }
 
   /** Makes the next marks at the leader, or those again that nobody acknowledged. */
-  void mark(Member leader) {
+  void createMarkerSessions(DaemonMember leader) {
     for (int i = 0; i < MARKS_A_TIME; i++) {
       leader.pound(MARKS).command("request 0/0 " + key(acknowledged + i));
     }
@@ -87,7 +87,7 @@ final class SoakTraffic {
   }
 
   /** Whether the leader's table has the marks that were made last; they count from then on. */
-  boolean acknowledged(int inTable) {
+  boolean confirmMarkers(int inTable) {
     if (inTable < acknowledged) {
       throw new AssertionError(inTable + " marks in a leader's table, " + acknowledged + " before");
     }
@@ -99,12 +99,12 @@ final class SoakTraffic {
   }
 
   /** How many marks must be there for ever. */
-  int marks() {
+  int markerCount() {
     return acknowledged;
   }
 
   /** Those that the Pound of a member lacks, in hexadecimal as a dump shows them. */
-  Set<String> missing(Member member) {
+  Set<String> missingMarkers(DaemonMember member) {
     Set<String> missing = new HashSet<>();
     for (int i = 0; i < acknowledged; i++) {
       missing.add(hex(key(i)));

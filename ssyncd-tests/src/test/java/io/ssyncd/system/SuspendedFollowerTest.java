@@ -4,10 +4,10 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.testkit.AcknowledgedSessions;
-import io.ssyncd.testkit.Clients;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SteadyClientTraffic;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,26 +27,27 @@ class SuspendedFollowerTest {
   @TempDir Path dir;
 
   @Test
-  void aFollowerThatHungFor90SecondsCatchesUp() {
-    try (Cluster cluster =
+  void followerCatchesUpAfterBeingSuspendedFor90Seconds() {
+    try (DaemonCluster cluster =
             ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.LASTING).build();
         AcknowledgedSessions acknowledged = new AcknowledgedSessions()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      Member follower = cluster.followers().get(0);
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember follower = cluster.followers().get(0);
       acknowledged.watch(cluster);
-      Clients clients = new Clients(cluster, "f1", CLIENTS_PER_SECOND);
-      clients.come();
+      SteadyClientTraffic clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
+      clients.start();
       follower.suspend();
       // The clients are the clock: so many come in that time.
       await()
           .atMost(3 * SUSPENDED_SECONDS, SECONDS)
           .until(
               () ->
-                  acknowledged.count(clients.at(leader)) >= CLIENTS_PER_SECOND * SUSPENDED_SECONDS);
+                  acknowledged.count(clients.keyPrefix(leader))
+                      >= CLIENTS_PER_SECOND * SUSPENDED_SECONDS);
 
       long resumed = System.nanoTime();
       follower.resume();
-      Healed.check(cluster, acknowledged, clients);
+      RecoveryAssertions.check(cluster, acknowledged, clients);
       log.info(
           "equal {} ms after SIGCONT, with {} sessions",
           (System.nanoTime() - resumed) / 1_000_000,

@@ -2,9 +2,9 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SystemdSocket;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -21,28 +21,28 @@ class SystemdTest {
   @TempDir Path dir;
 
   @Test
-  void aMemberIsReadyWhetherThereIsALeaderOrNot_andTellsWhatBecomesOfIt() throws Exception {
+  void notifiesSystemdOfReadinessWithoutQuorumAndOfLaterStateChanges() throws Exception {
     String socket = dir.resolve("notify").toString();
     ClusterSpec spec =
         ClusterSpec.in(dir)
-            .environmentOf("lb1", "NOTIFY_SOCKET", socket)
-            .environmentOf("lb1", "WATCHDOG_USEC", "2000000");
+            .memberEnvironment("lb1", "NOTIFY_SOCKET", socket)
+            .memberEnvironment("lb1", "WATCHDOG_USEC", "2000000");
     try (SystemdSocket systemd = new SystemdSocket(socket);
-        Cluster cluster = spec.build()) {
+        DaemonCluster cluster = spec.build()) {
       cluster.start("lb1");
-      assertThat(systemd.next()).contains("STATUS=starting").doesNotContain("READY=1");
-      assertThat(systemd.until("READY=1")).contains("WATCHDOG=1");
-      Member lonely = cluster.member("lb1");
+      assertThat(systemd.receive()).contains("STATUS=starting").doesNotContain("READY=1");
+      assertThat(systemd.receiveUntil("READY=1")).contains("WATCHDOG=1");
+      DaemonMember lonely = cluster.member("lb1");
       assertThat(lonely.status().orElseThrow().path("quorum").asBoolean()).isFalse();
 
       cluster.start("lb2", "lb3");
-      Member leader = cluster.awaitLeader();
+      DaemonMember leader = cluster.awaitLeader();
       String does =
           leader == lonely ? "Leader, in state INGESTING" : "Follower of " + leader.name();
-      assertThat(systemd.until("STATUS=" + does)).doesNotContain("READY=1");
+      assertThat(systemd.receiveUntil("STATUS=" + does)).doesNotContain("READY=1");
 
       assertThat(lonely.stop()).isIn(0, 143);
-      assertThat(systemd.until("STOPPING=1")).contains("STATUS=stopping");
+      assertThat(systemd.receiveUntil("STOPPING=1")).contains("STATUS=stopping");
     }
   }
 }

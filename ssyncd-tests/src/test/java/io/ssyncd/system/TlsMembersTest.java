@@ -3,11 +3,11 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,46 +27,47 @@ class TlsMembersTest {
   @TempDir Path dir;
 
   @Test
-  void aFourthIsTakenInWithACertificateOfItsOwnAndADeadOneIsReplaced() throws IOException {
+  void addsFourthMemberAndReplacesDeadMemberWithNewCertificates() throws IOException {
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .tls()
             .members("lb1", "lb2", "lb3", "lb4")
-            .knows("lb4", "lb4", "lb2")
+            .configuredMembersOf("lb4", "lb4", "lb2")
             .farm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.knows(name, FIRST);
+      spec.configuredMembersOf(name, FIRST);
     }
-    try (Cluster cluster = spec.build()) {
+    try (DaemonCluster cluster = spec.build()) {
       for (String end : List.of(".crt", ".key")) {
         Files.delete(dir.resolve("tls/lb4" + end)); // of the cluster's beginning; it comes later
       }
-      Member leader = cluster.startPounds().start(FIRST).awaitLeader();
-      leader.pound("f1").traffic("client-", SESSIONS);
+      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
 
-      Member fourth = cluster.member("lb4");
-      certificateFor(fourth);
-      leader.ctl("member", "add", "lb4", fourth.address()).ok();
+      DaemonMember fourth = cluster.member("lb4");
+      issueCertificate(fourth);
+      leader.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
       fourth.start();
       cluster.awaitSessions("f1", SESSIONS);
       cluster.awaitThat("four vote", () -> voters(leader) == 4);
 
-      Member dead = cluster.followers().stream().filter(m -> m != fourth).findFirst().orElseThrow();
+      DaemonMember dead =
+          cluster.followers().stream().filter(m -> m != fourth).findFirst().orElseThrow();
       dead.kill();
-      leader.ctl("member", "remove", dead.name()).ok();
-      dead.wipe();
-      certificateFor(dead);
-      leader.ctl("member", "add", dead.name(), dead.address()).ok();
+      leader.runCtl("member", "remove", dead.name()).assertSuccess();
+      dead.deleteDataDirectory();
+      issueCertificate(dead);
+      leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
       dead.start();
       cluster.awaitThat("four vote again", () -> voters(leader) == 4);
-      leader.pound("f1").traffic("after-", 100);
+      leader.pound("f1").generateTraffic("after-", 100);
       cluster.awaitSessions("f1", SESSIONS + 100);
-      assertThat(leader.ctl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exit()).isZero();
     }
   }
 
-  private static long voters(Member asked) {
+  private static long voters(DaemonMember asked) {
     long voters = 0;
     for (JsonNode member : asked.status().orElseThrow().path("members")) {
       voters += member.path("voter").asBoolean() && member.path("reachable").asBoolean() ? 1 : 0;
@@ -75,11 +76,11 @@ class TlsMembersTest {
   }
 
   /** As README says: made where the CA is, and copied to the member. */
-  private void certificateFor(Member member) throws IOException {
+  private void issueCertificate(DaemonMember member) throws IOException {
     Path made = dir.resolve("made-for-" + member.name());
-    Command.run(
+    ExternalCommand.run(
             List.of(
-                Distribution.built().ssyncd().toString(),
+                Distribution.currentBuild().ssyncd().toString(),
                 "tls",
                 "member",
                 member.name(),
@@ -87,7 +88,7 @@ class TlsMembersTest {
                 dir.resolve("tls").toString(),
                 "--out",
                 made.toString()))
-        .ok();
+        .assertSuccess();
     for (String end : List.of(".crt", ".key")) {
       Path place = dir.resolve("tls/" + member.name() + end);
       Files.deleteIfExists(place);

@@ -3,12 +3,12 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -33,26 +33,26 @@ class TlsTest {
   @TempDir Path dir;
 
   @Test
-  void aClusterOnTlsKeepsStrangersOutTakesRenewedCertificatesAndSurvivesItsLeader()
-      throws IOException {
-    try (Cluster cluster = spec().farm("f1", Farms.ONE_SERVICE).build()) {
+  void tlsClusterRejectsPlainTextReloadsCertificatesAndFailsOver() throws IOException {
+    try (DaemonCluster cluster = spec().farm("f1", Farms.ONE_SERVICE).build()) {
       cluster.startPounds().start();
-      Member leader = cluster.awaitLeader();
-      leader.pound("f1").traffic("client-", SESSIONS);
+      DaemonMember leader = cluster.awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
-      assertThat(leader.ctl("health").exit()).isZero();
+      assertThat(leader.runCtl("health").exit()).isZero();
       List<String> before = leader.pound("f1").sessions();
 
-      aStrangerIsToldWhy(cluster, leader);
-      aRenewedCertificateIsTaken(cluster, cluster.followers().get(0));
+      assertPlainTextPeerIsRejected(cluster, leader);
+      assertRenewedCertificateIsLoaded(cluster, cluster.followers().get(0));
 
       leader.kill();
-      Member heir = cluster.awaitLeader();
+      DaemonMember heir = cluster.awaitLeader();
       assertThat(heir.pound("f1").sessions()).isEqualTo(before);
     }
   }
 
-  private static void aStrangerIsToldWhy(Cluster cluster, Member member) throws IOException {
+  private static void assertPlainTextPeerIsRejected(DaemonCluster cluster, DaemonMember member)
+      throws IOException {
     try (Socket socket = new Socket()) {
       // As another user of its host: from other addresses nobody is heard.
       socket.bind(new InetSocketAddress(member.host().address(), 0));
@@ -73,8 +73,10 @@ class TlsTest {
                         + " failed: the peer uses plain text.*"));
   }
 
-  private void aRenewedCertificateIsTaken(Cluster cluster, Member member) throws IOException {
-    tls("member", member.name(), "--dir", tlsDir().toString(), "--out", dir + "/new").ok();
+  private void assertRenewedCertificateIsLoaded(DaemonCluster cluster, DaemonMember member)
+      throws IOException {
+    tls("member", member.name(), "--dir", tlsDir().toString(), "--out", dir + "/new")
+        .assertSuccess();
     for (String end : List.of(".crt", ".key")) {
       Files.copy(
           dir.resolve("new").resolve(member.name() + end),
@@ -88,10 +90,11 @@ class TlsTest {
   }
 
   @Test
-  void aMemberOfAnotherAuthorityStaysOutsideAndTheOthersGoOn() throws IOException {
-    try (Cluster cluster = spec().build()) {
-      tls("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange").ok();
-      Member strange = cluster.member("lb3");
+  void memberWithCertificateFromAnotherCaCannotJoinAndOthersKeepQuorum() throws IOException {
+    try (DaemonCluster cluster = spec().build()) {
+      tls("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange")
+          .assertSuccess();
+      DaemonMember strange = cluster.member("lb3");
       strange.reconfigure(tlsDir().toString(), dir.resolve("strange").toString());
       cluster.start();
 
@@ -109,15 +112,15 @@ class TlsTest {
           () ->
               cluster.member("lb1").output().contains("lb1 cannot connect to lb3 at")
                   || cluster.member("lb2").output().contains("lb2 cannot connect to lb3 at"));
-      assertThat(strange.alive()).isTrue();
+      assertThat(strange.isAlive()).isTrue();
       assertThat(strange.status().orElseThrow().path("quorum").asBoolean()).isFalse();
     }
   }
 
   @Test
-  void theCertificateOfAnotherMemberIsRefusedAtTheStart() {
-    try (Cluster cluster = spec().members("lb1", "lb2").build()) {
-      Member member = cluster.member("lb1");
+  void startupRejectsCertificateOfAnotherMember() {
+    try (DaemonCluster cluster = spec().members("lb1", "lb2").build()) {
+      DaemonMember member = cluster.member("lb1");
       member.reconfigure("/lb1.crt", "/lb2.crt");
       member.reconfigure("/lb1.key", "/lb2.key");
 
@@ -129,14 +132,16 @@ class TlsTest {
   }
 
   @Test
-  void tlsInitOverwritesNothingAndSaysWhatGoesWhere() throws IOException {
-    Command.Result made = tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
-    assertThat(made.ok().out())
+  void tlsInitPrintsCopyInstructionsAndNeverOverwritesFiles() throws IOException {
+    ExternalCommand.Result made =
+        tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
+    assertThat(made.assertSuccess().out())
         .contains("lb1.crt, lb1.key   copy to lb1 only")
         .contains("certificate = /etc/ssyncd/${ssyncd.node}.crt");
     byte[] key = Files.readAllBytes(dir.resolve("t/ca.key"));
 
-    Command.Result again = tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
+    ExternalCommand.Result again =
+        tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(again.exit()).isEqualTo(65);
     assertThat(again.err()).contains(dir.resolve("t/ca.crt") + " already exists");
     assertThat(dir.resolve("t/ca.key")).hasBinaryContent(key);
@@ -153,10 +158,10 @@ class TlsTest {
     return dir.resolve("tls");
   }
 
-  private static Command.Result tls(String... arguments) {
+  private static ExternalCommand.Result tls(String... arguments) {
     List<String> command =
-        new ArrayList<>(List.of(Distribution.built().ssyncd().toString(), "tls"));
+        new ArrayList<>(List.of(Distribution.currentBuild().ssyncd().toString(), "tls"));
     command.addAll(List.of(arguments));
-    return Command.run(command);
+    return ExternalCommand.run(command);
   }
 }

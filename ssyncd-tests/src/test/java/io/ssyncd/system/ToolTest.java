@@ -6,12 +6,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
-import io.ssyncd.pound.standin.SessionType;
-import io.ssyncd.testkit.Cluster;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -40,27 +40,27 @@ class ToolTest {
   private static final String SECRET = "user:secret";
 
   @TempDir static Path dir;
-  private static Cluster cluster;
-  private static Member leader;
-  private static Member follower;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
+  private static DaemonMember follower;
 
   @BeforeAll
   static void start() throws Exception {
     ClusterSpec spec =
         ClusterSpec.in(dir)
-            .writtenOnPromotion()
+            .disableStandbySync()
             .farm("f1", Farms.THREE_SERVICES)
-            .farm(ofPasswords())
-            .recent();
+            .farm(basicAuthFarm())
+            .enableRecent();
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve("tables-" + name));
       Files.writeString(tables.resolve("T1"), ROW.formatted(1) + ROW.formatted(2));
-      spec.lineOf(name, "recent.proc-dir = \"" + tables + "\"");
+      spec.addMemberConfigLine(name, "recent.proc-dir = \"" + tables + "\"");
     }
     cluster = spec.build().startPounds();
     leader = cluster.start().awaitLeader();
     follower = cluster.followers().get(0);
-    leader.pound("f1").traffic("client-", 30);
+    leader.pound("f1").generateTraffic("client-", 30);
     leader.pound("basic").command("request 0/0 " + SECRET);
     cluster.awaitSessions("f1", 30);
     cluster.awaitSessions("basic", 1);
@@ -70,7 +70,7 @@ class ToolTest {
   }
 
   /** Its service knows its clients by their passwords. */
-  private static Farm ofPasswords() throws PoundCfgException {
+  private static Farm basicAuthFarm() throws PoundCfgException {
     Farm.Listener listener = Farm.ofSpec("basic", Farms.ONE_SERVICE).listeners().get(0);
     Farm.Service service = listener.services().get(0);
     return new Farm(
@@ -82,7 +82,7 @@ class ToolTest {
                 List.of(
                     new Farm.Service(
                         service.name(),
-                        SessionType.BASIC,
+                        SimulatorSessionType.BASIC,
                         "",
                         service.ttlSeconds(),
                         service.backends())))));
@@ -93,16 +93,17 @@ class ToolTest {
     cluster.close();
   }
 
-  private static JsonNode json(Command.Result answer) throws IOException {
+  private static JsonNode json(ExternalCommand.Result answer) throws IOException {
     assertThat(answer.out()).as("%s", answer).endsWith("}\n");
     return JSON.readTree(answer.out());
   }
 
   /** Runs a verb and holds its document against the manual. */
-  private static JsonNode checked(String section, int exit, String... verb) throws IOException {
+  private static JsonNode runAndCheckSchema(String section, int exit, String... verb)
+      throws IOException {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
     arguments.addAll(List.of(verb));
-    Command.Result answer = follower.ctl(arguments.toArray(String[]::new));
+    ExternalCommand.Result answer = follower.runCtl(arguments.toArray(String[]::new));
     assertThat(answer.exit()).as("%s", answer).isEqualTo(exit);
     JsonNode document = json(answer);
     JsonSchema.of(section).check(document);
@@ -111,49 +112,49 @@ class ToolTest {
 
   @Test
   @Order(1)
-  void everyDocumentIsAsTheManualSays() throws IOException {
-    JsonNode status = checked("status", 0, "status");
+  void jsonOutputOfEveryCommandMatchesTheDocumentedSchema() throws IOException {
+    JsonNode status = runAndCheckSchema("status", 0, "status");
     for (String list : List.of("members[]", "sinks[]", "sources[]", "queues[]", "failovers[]")) {
       assertThat(JsonSchema.at(status, list)).as(list).isNotEmpty();
     }
-    checked("health", 0, "health");
-    checked("members", 0, "members");
-    JsonNode top = checked("top", 0, "top", "--interval", "1");
+    runAndCheckSchema("health", 0, "health");
+    runAndCheckSchema("members", 0, "members");
+    JsonNode top = runAndCheckSchema("top", 0, "top", "--interval", "1");
     assertThat(top.path("backends")).hasSizeGreaterThanOrEqualTo(7);
-    assertThat(checked("show http", 0, "show", "http").path("items")).hasSize(31);
-    assertThat(checked("show recent", 0, "show", "recent").path("items")).hasSize(2);
-    checked("show mode", 0, "show", "mode");
-    assertThat(checked("count", 0, "count", "http").path("items")).hasSize(2);
-    checked("count", 0, "count", "recent");
-    checked("write", 0, "write", "--dry-run", "http", "f1");
-    assertThat(checked("find", 0, "find", "client-7").path("matches")).hasSize(1);
-    checked("find", 1, "find", "nobody");
-    assertThat(checked("history", 0, "history", "client-7").path("records")).hasSize(1);
-    checked("history", 1, "history", "nobody");
-    checked("digest", 0, "digest");
-    checked("diff", 0, "diff", "lb1", "lb2");
+    assertThat(runAndCheckSchema("show http", 0, "show", "http").path("items")).hasSize(31);
+    assertThat(runAndCheckSchema("show recent", 0, "show", "recent").path("items")).hasSize(2);
+    runAndCheckSchema("show mode", 0, "show", "mode");
+    assertThat(runAndCheckSchema("count", 0, "count", "http").path("items")).hasSize(2);
+    runAndCheckSchema("count", 0, "count", "recent");
+    runAndCheckSchema("write", 0, "write", "--dry-run", "http", "f1");
+    assertThat(runAndCheckSchema("find", 0, "find", "client-7").path("matches")).hasSize(1);
+    runAndCheckSchema("find", 1, "find", "nobody");
+    assertThat(runAndCheckSchema("history", 0, "history", "client-7").path("records")).hasSize(1);
+    runAndCheckSchema("history", 1, "history", "nobody");
+    runAndCheckSchema("digest", 0, "digest");
+    runAndCheckSchema("diff", 0, "diff", "lb1", "lb2");
     Path saved = dir.resolve("saved");
-    checked("snapshot save", 0, "snapshot", "save", saved.toString());
-    checked("snapshot show", 0, "snapshot", "show", saved.toString());
-    checked("support", 0, "support", dir.resolve("support.zip").toString());
-    checked("reload", 0, "reload");
-    checked("snapshot restore", 0, "snapshot", "restore", "--yes", saved.toString());
-    checked("snapshot abandon", 0, "snapshot", "abandon");
-    checked("stop", 0, "stop", "http", "basic");
-    checked("start", 0, "start", "http", "basic");
-    checked("maintenance", 0, "maintenance", "on");
-    checked("maintenance", 0, "maintenance", "off");
-    checked("error", 64, "diff", "lb1", "nobody");
-    checked("error", 66, "snapshot", "restore", "--yes", dir.resolve("none").toString());
+    runAndCheckSchema("snapshot save", 0, "snapshot", "save", saved.toString());
+    runAndCheckSchema("snapshot show", 0, "snapshot", "show", saved.toString());
+    runAndCheckSchema("support", 0, "support", dir.resolve("support.zip").toString());
+    runAndCheckSchema("reload", 0, "reload");
+    runAndCheckSchema("snapshot restore", 0, "snapshot", "restore", "--yes", saved.toString());
+    runAndCheckSchema("snapshot abandon", 0, "snapshot", "abandon");
+    runAndCheckSchema("stop", 0, "stop", "http", "basic");
+    runAndCheckSchema("start", 0, "start", "http", "basic");
+    runAndCheckSchema("maintenance", 0, "maintenance", "on");
+    runAndCheckSchema("maintenance", 0, "maintenance", "off");
+    runAndCheckSchema("error", 64, "diff", "lb1", "nobody");
+    runAndCheckSchema("error", 66, "snapshot", "restore", "--yes", dir.resolve("none").toString());
     cluster.awaitLeader();
   }
 
   @Test
   @Order(2)
-  void statusAnswersAtAGlance() {
-    cluster.awaitThat("healthy", () -> follower.ctl("status").exit() == 0);
+  void statusPrintsShortSummaryWithinEightyColumns() {
+    cluster.awaitThat("healthy", () -> follower.runCtl("status").exit() == 0);
 
-    String text = follower.ctl("status").ok().out();
+    String text = follower.runCtl("status").assertSuccess().out();
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(text)
@@ -163,80 +164,84 @@ class ToolTest {
         .containsPattern(leader.name() + " +leader +ready +\\d+ s ago")
         .doesNotContain("INGESTING", "epoch")
         .contains("http f1");
-    assertThat(follower.ctl("status", "--verbose").ok().out()).contains("INGESTING", "epoch");
-    assertThat(follower.ctl("health").ok().out()).isEqualTo("healthy\n");
+    assertThat(follower.runCtl("status", "--verbose").assertSuccess().out())
+        .contains("INGESTING", "epoch");
+    assertThat(follower.runCtl("health").assertSuccess().out()).isEqualTo("healthy\n");
   }
 
   @Test
   @Order(3)
-  void topWithoutATerminalLooksOnce() {
-    String text = follower.ctl("top", "--interval", "1").ok().out();
+  void topWithoutTerminalPrintsOnePlainTextReport() {
+    String text = follower.runCtl("top", "--interval", "1").assertSuccess().out();
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(text).doesNotContain("\u001b").doesNotContain(SECRET);
     assertThat(text).contains("Per second: ", "http f1", "10.1.1.1", "LEADER CHANGES");
-    assertThat(follower.ctl("top", "--interval", "0").exit()).isEqualTo(64);
+    assertThat(follower.runCtl("top", "--interval", "0").exit()).isEqualTo(64);
   }
 
   @Test
   @Order(4)
-  void aClientIsFoundWithTheEntryThatPutItThere() throws IOException {
-    Command.Result text = follower.ctl("find", "client-7");
-    assertThat(text.ok().out())
+  void findShowsTheRecordAndTheLogIndexThatCreatedIt() throws IOException {
+    ExternalCommand.Result text = follower.runCtl("find", "client-7");
+    assertThat(text.assertSuccess().out())
         .contains("http f1, port ", "key client-7", "backend ", "at log index ");
-    JsonNode entry = json(follower.ctl("-o", "json", "find", "192.0.2.1")).at("/matches/0");
+    JsonNode entry = json(follower.runCtl("-o", "json", "find", "192.0.2.1")).at("/matches/0");
     assertThat(entry.path("kind").asText()).isEqualTo("recent");
     assertThat(entry.path("scope").asText()).isEqualTo("T1");
     assertThat(entry.at("/since/index").asLong()).isPositive();
 
-    Command.Result none = follower.ctl("find", "--kind", "http", "192.0.2.1");
+    ExternalCommand.Result none = follower.runCtl("find", "--kind", "http", "192.0.2.1");
     assertThat(none.exit()).isEqualTo(1);
     assertThat(none.err()).contains("No record matches");
-    assertThat(follower.ctl("find", "--scope", "basic", "client-7").exit()).isEqualTo(1);
+    assertThat(follower.runCtl("find", "--scope", "basic", "client-7").exit()).isEqualTo(1);
   }
 
   @Test
   @Order(5)
-  void aHistoryTellsWhatChangedAndFromWhereOn() throws IOException {
+  void historyListsChangesAndTheSearchedLogRange() throws IOException {
     leader.pound("f1").command("request 0/0 moving");
-    cluster.awaitThat("it is held", () -> follower.ctl("find", "moving").exit() == 0);
+    cluster.awaitThat("it is held", () -> follower.runCtl("find", "moving").exit() == 0);
 
-    JsonNode history = json(follower.ctl("-o", "json", "history", "moving"));
+    JsonNode history = json(follower.runCtl("-o", "json", "history", "moving"));
 
     assertThat(history.at("/log/from").asLong()).isEqualTo(1);
     JsonNode changes = history.at("/records/0/changes");
     assertThat(changes).isNotEmpty();
-    JsonNode found = json(follower.ctl("-o", "json", "find", "moving")).at("/matches/0");
+    JsonNode found = json(follower.runCtl("-o", "json", "find", "moving")).at("/matches/0");
     assertThat(changes.path(0).path("index")).isEqualTo(found.at("/since/index"));
     assertThat(found.at("/since/certain").asBoolean()).isTrue();
-    assertThat(follower.ctl("history", "moving").ok().out())
+    assertThat(follower.runCtl("history", "moving").assertSuccess().out())
         .contains("index 1 to ", " put ", "backend ");
-    assertThat(follower.ctl("history", "--limit", "0", "moving").exit()).isEqualTo(64);
+    assertThat(follower.runCtl("history", "--limit", "0", "moving").exit()).isEqualTo(64);
   }
 
   @Test
   @Order(6)
-  void aPasswordIsNowhereToBeSeen() throws IOException {
+  void findAndHistoryHideBasicAuthPasswords() throws IOException {
     for (String verb : List.of("find", "history")) {
       for (String format : List.of("text", "json")) {
-        Command.Result answer = follower.ctl("-o", format, verb, SECRET);
-        assertThat(answer.ok().out())
+        ExternalCommand.Result answer = follower.runCtl("-o", format, verb, SECRET);
+        assertThat(answer.assertSuccess().out())
             .as(verb)
             .contains("basic")
             .doesNotContain("secret\"")
             .doesNotContain(SECRET);
       }
     }
-    assertThat(follower.ctl("find", SECRET).out()).contains("(secret key hidden)");
-    String name = json(follower.ctl("-o", "json", "find", SECRET)).at("/matches/0/name").asText();
-    assertThat(follower.ctl("find", name).ok().out()).as("by its name").contains("http basic");
+    assertThat(follower.runCtl("find", SECRET).out()).contains("(secret key hidden)");
+    String name =
+        json(follower.runCtl("-o", "json", "find", SECRET)).at("/matches/0/name").asText();
+    assertThat(follower.runCtl("find", name).assertSuccess().out())
+        .as("by its name")
+        .contains("http basic");
   }
 
   @Test
   @Order(7)
-  void aWatchStreamsWhatWasAskedFor() throws Exception {
-    try (Watching puts = new Watching("--op", "put", "--scope", "f1", "--count", "2");
-        Watching secrets = new Watching("-o", "json", "--scope", "basic", "--count", "1")) {
+  void watchStreamsOnlyChangesMatchingTheFilters() throws Exception {
+    try (WatchProcess puts = new WatchProcess("--op", "put", "--scope", "f1", "--count", "2");
+        WatchProcess secrets = new WatchProcess("-o", "json", "--scope", "basic", "--count", "1")) {
       // Both are heard of once they have begun: what is put again and again is seen in the end.
       cluster.awaitThat(
           "two watches saw what they wait for",
@@ -256,17 +261,17 @@ class ToolTest {
       assertThat(change.path("key").isNull()).isTrue();
       assertThat(line).doesNotContain("hidden");
     }
-    assertThat(follower.ctl("watch", "--op", "vanish").exit()).isEqualTo(64);
+    assertThat(follower.runCtl("watch", "--op", "vanish").exit()).isEqualTo(64);
   }
 
   /** A {@code watch} in a process of its own. */
-  private static final class Watching implements AutoCloseable {
+  private static final class WatchProcess implements AutoCloseable {
     private final Process process;
 
-    Watching(String... arguments) throws IOException {
+    WatchProcess(String... arguments) throws IOException {
       List<String> command = new ArrayList<>();
-      command.add(Distribution.built().ssyncdctl().toString());
-      command.addAll(List.of("--socket", follower.control().toString(), "watch"));
+      command.add(Distribution.currentBuild().ssyncdctl().toString());
+      command.addAll(List.of("--socket", follower.controlSocket().toString(), "watch"));
       command.addAll(List.of(arguments));
       process = new ProcessBuilder(command).redirectErrorStream(true).start();
     }
@@ -289,28 +294,28 @@ class ToolTest {
 
   @Test
   @Order(8)
-  void aLeaderIsDrainedOnlyWhenAnotherCanServe() throws IOException {
-    Member third = cluster.followers().get(1);
+  void drainRefusesToBreakTheQuorumUnlessForced() throws IOException {
+    DaemonMember third = cluster.followers().get(1);
     third.kill();
-    cluster.awaitThat("the leader misses it", () -> leader.warns("member-unreachable"));
-    Command.Result refused = leader.ctl("drain");
+    cluster.awaitThat("the leader misses it", () -> leader.hasWarning("member-unreachable"));
+    ExternalCommand.Result refused = leader.runCtl("drain");
     assertThat(refused.exit()).as("%s", refused).isEqualTo(75);
     assertThat(refused.err()).contains("break the quorum", "--force");
-    assertThat(leader.alive()).isTrue();
+    assertThat(leader.isAlive()).isTrue();
 
     third.start();
-    cluster.awaitThat("all are back", () -> leader.ctl("health").exit() == 0);
-    Command.Result drained = leader.ctl("drain");
-    assertThat(drained.ok().out()).contains(" is serving.");
+    cluster.awaitThat("all are back", () -> leader.runCtl("health").exit() == 0);
+    ExternalCommand.Result drained = leader.runCtl("drain");
+    assertThat(drained.assertSuccess().out()).contains(" is serving.");
     assertThat(leader.daemon().awaitExit()).isZero();
-    Member next = cluster.awaitLeader();
+    DaemonMember next = cluster.awaitLeader();
     assertThat(drained.out()).startsWith(next.name());
-    assertThat(json(next.ctl("-o", "json", "status")).at("/failovers/0/to").asText())
+    assertThat(json(next.runCtl("-o", "json", "status")).at("/failovers/0/to").asText())
         .isEqualTo(next.name());
 
-    Member left = cluster.running().stream().filter(m -> m != next).findFirst().orElseThrow();
-    cluster.awaitThat("it misses who was drained", () -> left.warns("member-unreachable"));
-    JsonNode forced = json(left.ctl("-o", "json", "drain", "--force"));
+    DaemonMember left = cluster.running().stream().filter(m -> m != next).findFirst().orElseThrow();
+    cluster.awaitThat("it misses who was drained", () -> left.hasWarning("member-unreachable"));
+    JsonNode forced = json(left.runCtl("-o", "json", "drain", "--force"));
     JsonSchema.of("drain").check(forced);
     assertThat(forced.path("forced").asText()).contains("break the quorum");
     assertThat(left.daemon().awaitExit()).isZero();

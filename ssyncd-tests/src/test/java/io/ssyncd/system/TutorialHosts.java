@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -55,7 +55,7 @@ final class TutorialHosts implements AutoCloseable {
   TutorialHosts(Path dir, List<Path> bare) throws IOException, InterruptedException {
     List<Path> layers;
     try (DebianHost base = new DebianHost(dir.resolve("base"), bare)) {
-      base.run(PREPARE).ok();
+      base.run(PREPARE).assertSuccess();
       layers = base.layers();
     }
     network = BalancerNetwork.of(NAMES.size());
@@ -68,7 +68,8 @@ final class TutorialHosts implements AutoCloseable {
       // A new namespace inherits this setting from the machine.
       namespace.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
       String name = NAMES.get(i);
-      DebianHost host = new DebianHost(dir.resolve(name), layers, network.hosts().get(i).before());
+      DebianHost host =
+          new DebianHost(dir.resolve(name), layers, network.hosts().get(i).commandPrefix());
       hosts.put(name, host);
       Files.writeString(host.path("/etc/hostname"), name + "\n");
       Files.copy(
@@ -81,7 +82,7 @@ final class TutorialHosts implements AutoCloseable {
   }
 
   /** Returns the hosts that a prompt of the tutorial stands for. */
-  static List<String> named(String prompt) {
+  static List<String> hostsForPrompt(String prompt) {
     return switch (prompt) {
       case "all" -> BALANCERS;
       case "web" -> List.of("web1", "web2");
@@ -101,13 +102,13 @@ final class TutorialHosts implements AutoCloseable {
   /** Returns the balancers that hold the VIP. */
   List<String> vipHolders() {
     return BALANCERS.stream()
-        .filter(name -> host(name).run("hostname -I").ok().out().contains("10.0.0.100 "))
+        .filter(name -> host(name).run("hostname -I").assertSuccess().out().contains("10.0.0.100 "))
         .toList();
   }
 
   /** Runs a line of the tutorial on each of its hosts. */
   void run(Runbook.Line line) {
-    for (String name : named(line.host())) {
+    for (String name : hostsForPrompt(line.host())) {
       log.info("{}# {}", name, line.command());
       run(host(name), line.command());
     }
@@ -127,15 +128,15 @@ final class TutorialHosts implements AutoCloseable {
           .atMost(TIMEOUT)
           .untilAsserted(() -> assertThat(host.run(command).out()).contains("0x200", "0x201"));
     } else if (command.startsWith("systemctl kill ")) {
-      host.run(command).ok();
+      host.run(command).assertSuccess();
       await("another balancer holds the VIP")
           .atMost(TIMEOUT)
           .until(this::vipHolders, holders -> holders.size() == 1 && !holders.contains("lb1"));
-      host.run("systemctl start ssyncd").ok();
+      host.run("systemctl start ssyncd").assertSuccess();
     } else if (command.contains(" http://")) {
-      responses.add(host.run(command).ok().out().strip());
+      responses.add(host.run(command).assertSuccess().out().strip());
     } else {
-      host.run(command).ok();
+      host.run(command).assertSuccess();
     }
   }
 
@@ -152,7 +153,8 @@ final class TutorialHosts implements AutoCloseable {
     int lastWord = scp.lastIndexOf(' ');
     DebianHost to = host(scp.substring(lastWord + 1).replaceFirst(":$", ""));
     String cp = scp.substring(1, lastWord) + " " + to.path("/root");
-    Command.run(List.of("sh", "-c", "cd " + from.path("/root") + " && " + cp)).ok();
+    ExternalCommand.run(List.of("sh", "-c", "cd " + from.path("/root") + " && " + cp))
+        .assertSuccess();
   }
 
   @Override

@@ -21,7 +21,7 @@ class TutorialTest {
   void noHostNeedsMoreThanEightCommands() {
     Map<String, Long> counts =
         commands.stream()
-            .flatMap(line -> TutorialHosts.named(line.host()).stream())
+            .flatMap(line -> TutorialHosts.hostsForPrompt(line.host()).stream())
             .collect(groupingBy(host -> host, counting()));
 
     assertThat(counts).containsOnlyKeys("lb1", "lb2", "lb3", "ca", "web1", "web2");
@@ -29,7 +29,7 @@ class TutorialTest {
   }
 
   @Test
-  void eachCodeLineIsOneCountedCommand() throws IOException {
+  void eachCodeLineContainsExactlyOneCommand() throws IOException {
     assertThat(Files.readAllLines(Path.of("../docs", TutorialHosts.PAGE)))
         .filteredOn(line -> line.startsWith("    "))
         .hasSameSizeAs(commands)
@@ -38,7 +38,7 @@ class TutorialTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"vip-follows-leader.conf", "vip-follows-leader-no-pound.conf"})
-  void theDropInMatchesTheKeepalivedExample(String example) throws IOException {
+  void systemdDropInMatchesTheKeepalivedExample(String example) throws IOException {
     List<String> recommended =
         Files.readAllLines(Path.of("../deploy/keepalived", example)).stream()
             .dropWhile(line -> !line.equals("#   [Unit]"))

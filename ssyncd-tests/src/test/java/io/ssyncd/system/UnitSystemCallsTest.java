@@ -3,8 +3,8 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,8 +23,8 @@ class UnitSystemCallsTest {
           + " set_tid_address setitimer setsockopt setuid socket write";
 
   @Test
-  void aHookMayPingButNotChangeItsUser() throws IOException {
-    assumeTrue(Command.find("systemd-analyze").isPresent(), "systemd-analyze is installed");
+  void systemdUnitAllowsHooksToPingButNotToChangeUser() throws IOException {
+    assumeTrue(ExternalCommand.find("systemd-analyze").isPresent(), "systemd-analyze is installed");
     Set<String> allowed = new HashSet<>();
     for (String filter : values("SystemCallFilter=")) {
       Set<String> calls = expand(List.of(filter.replace("~", "").split(" ")));
@@ -45,7 +45,7 @@ class UnitSystemCallsTest {
   }
 
   private static List<String> values(String key) throws IOException {
-    Path unit = Distribution.built().home().resolve("deploy/systemd/ssyncd.service");
+    Path unit = Distribution.currentBuild().home().resolve("deploy/systemd/ssyncd.service");
     return Files.readAllLines(unit).stream()
         .filter(line -> line.startsWith(key))
         .map(line -> line.substring(key.length()))
@@ -56,7 +56,10 @@ class UnitSystemCallsTest {
     Set<String> calls = new HashSet<>();
     for (String name : names) {
       if (name.startsWith("@")) {
-        String listing = Command.run(List.of("systemd-analyze", "syscall-filter", name)).ok().out();
+        String listing =
+            ExternalCommand.run(List.of("systemd-analyze", "syscall-filter", name))
+                .assertSuccess()
+                .out();
         List<String> members =
             listing.lines().skip(1).map(String::strip).filter(n -> n.matches("[@\\w-]+")).toList();
         calls.addAll(expand(members));

@@ -1,12 +1,12 @@
 package io.ssyncd.system;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -32,10 +32,10 @@ final class VipCluster implements AutoCloseable {
   private static final String VIP = KeepalivedExample.VIP;
 
   private final BalancerNetwork network;
-  private final Cluster cluster;
+  private final DaemonCluster cluster;
   private final KeepalivedExample example;
-  private final Map<Member, KeepalivedProcess> keepalived = new LinkedHashMap<>();
-  private final Map<Member, PoundHttp> http = new LinkedHashMap<>();
+  private final Map<DaemonMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
+  private final Map<DaemonMember, PoundHttpSimulator> http = new LinkedHashMap<>();
 
   /**
    * Nothing runs yet.
@@ -51,27 +51,27 @@ final class VipCluster implements AutoCloseable {
     this.example = example;
     this.network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
-      balancer.recentTable(TABLE, false);
+      balancer.createRecentTable(TABLE, false);
     }
     ClusterSpec spec =
         ClusterSpec.in(directory)
-            .on(network.hosts())
+            .onHosts(network.hosts())
             .defaultElectionTimeout()
-            .recent()
+            .enableRecent()
             .farm(FARM, Farms.LASTING);
     for (String line : lines) {
-      spec.line(line);
+      spec.addConfigLine(line);
     }
-    KeepalivedExample.watchedBy(spec);
+    KeepalivedExample.configureVipTracking(spec);
     this.cluster = spec.build();
-    for (Member member : cluster.members()) {
+    for (DaemonMember member : cluster.members()) {
       keepalived.put(
           member,
           new KeepalivedProcess(network.of(member), member.directory().resolve("keepalived")));
     }
   }
 
-  Cluster cluster() {
+  DaemonCluster cluster() {
     return cluster;
   }
 
@@ -79,36 +79,44 @@ final class VipCluster implements AutoCloseable {
     return network;
   }
 
-  KeepalivedProcess keepalived(Member member) {
+  KeepalivedProcess keepalived(DaemonMember member) {
     return keepalived.get(member);
   }
 
   /** The logs of all keepaliveds, for people. */
-  String whatKeepalivedSaid() {
+  String keepalivedLogs() {
     return keepalived.entrySet().stream()
-        .map(each -> Cluster.HEADLINE + each.getKey().name() + "\n" + each.getValue().said())
+        .map(
+            each ->
+                DaemonCluster.MEMBER_HEADING_PREFIX
+                    + each.getKey().name()
+                    + "\n"
+                    + each.getValue().readLog())
         .collect(Collectors.joining());
   }
 
   /** Everything on every balancer, at once; the first has the highest priority. */
   void start() throws IOException {
-    for (Member member : cluster.members()) {
-      http.put(member, new PoundHttp(member.host(), KeepalivedExample.programOfPound(member)));
+    for (DaemonMember member : cluster.members()) {
+      http.put(
+          member,
+          new PoundHttpSimulator(
+              member.host(), KeepalivedExample.createPoundExecutableLink(member)));
     }
     cluster.startPounds().start();
-    for (Member member : cluster.members()) {
-      configure(member, KeepalivedExample.HIGHEST - cluster.members().indexOf(member));
+    for (DaemonMember member : cluster.members()) {
+      configure(member, KeepalivedExample.EXAMPLE_PRIORITY - cluster.members().indexOf(member));
       keepalived(member).start();
     }
   }
 
   /** What the example says of a balancer's priority, for its next start or reload. */
-  void configure(Member member, int priority) {
-    keepalived(member).configure(example.of(member, priority));
+  void configure(DaemonMember member, int priority) {
+    keepalived(member).configure(example.configFor(member, priority));
   }
 
   /** Whether the address is on that balancer, as its kernel sees it. */
-  boolean holdsVip(Member member) {
+  boolean holdsVip(DaemonMember member) {
     try {
       Path tables = Path.of("/proc", Long.toString(network.of(member).pid()), "net", "fib_trie");
       return Files.readString(tables).contains(" " + VIP + "\n");
@@ -118,30 +126,30 @@ final class VipCluster implements AutoCloseable {
   }
 
   /** Those of these that hold the address. */
-  List<Member> holders(List<Member> of) {
+  List<DaemonMember> vipHolders(List<DaemonMember> of) {
     return of.stream().filter(this::holdsVip).toList();
   }
 
   /** Waits until one balancer alone holds the address, and collects; returns it. */
-  Member awaitMaster() {
+  DaemonMember awaitMaster() {
     return cluster.await(
         "one balancer that holds the address, and leads, and collects",
         () -> {
-          List<Member> holders = holders(cluster.members());
-          return holders.size() == 1 && ingests(holders.get(0))
+          List<DaemonMember> holders = vipHolders(cluster.members());
+          return holders.size() == 1 && isIngesting(holders.get(0))
               ? Optional.of(holders.get(0))
               : Optional.empty();
         });
   }
 
-  static boolean ingests(Member member) {
+  static boolean isIngesting(DaemonMember member) {
     return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
   }
 
   /** The addresses in a balancer's kernel table. */
-  List<String> entries(Member member) {
+  List<String> entries(DaemonMember member) {
     try {
-      return Files.readAllLines(network.of(member).recentTables().resolve(TABLE)).stream()
+      return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(TABLE)).stream()
           .map(row -> row.split(" ")[0].substring("src=".length()))
           .toList();
     } catch (IOException e) {
@@ -150,29 +158,29 @@ final class VipCluster implements AutoCloseable {
   }
 
   /** Where its Pound answers clients. */
-  PoundHttp http(Member member) {
+  PoundHttpSimulator http(DaemonMember member) {
     return http.get(member);
   }
 
   /** {@code kill -9} to all of its Pound. */
-  void killPound(Member member) throws InterruptedException {
+  void killPound(DaemonMember member) throws InterruptedException {
     http(member).close();
     member.pound(FARM).kill();
   }
 
   /** Starts its Pound again. */
-  void startPound(Member member) throws IOException {
+  void startPound(DaemonMember member) throws IOException {
     member.pound(FARM).start();
     http(member).start();
   }
 
   /** What systemd does when the daemon has ended, by the unit of deploy/systemd. */
-  void afterItsEnd(Member member) throws IOException {
-    afterTheEnd(member.trackFile());
+  void runExecStopPost(DaemonMember member) throws IOException {
+    runExecStopPostOnTrackFile(member.trackFile());
   }
 
-  /** As {@link #afterItsEnd}, of a daemon with this track file. */
-  static void afterTheEnd(Path trackFile) throws IOException {
+  /** As {@link #runExecStopPost}, of a daemon with this track file. */
+  static void runExecStopPostOnTrackFile(Path trackFile) throws IOException {
     String line =
         Files.readAllLines(Path.of("..", "deploy", "systemd", "ssyncd.service")).stream()
             .filter(each -> each.startsWith("ExecStopPost=-/bin/sh -c '"))
@@ -181,33 +189,33 @@ final class VipCluster implements AutoCloseable {
     String script = line.substring(line.indexOf('\'') + 1, line.lastIndexOf('\''));
     // systemd takes two backslashes for one.
     String here = script.replace("\\\\", "\\").replace("/run/ssyncd/ready", trackFile.toString());
-    Command.run(List.of("/bin/sh", "-c", here)).ok();
+    ExternalCommand.run(List.of("/bin/sh", "-c", here)).assertSuccess();
   }
 
   /** The machine dies: its daemon, Pound and keepalived at once, and its network with them. */
-  void die(Member member) throws Exception {
+  void crashHost(DaemonMember member) throws Exception {
     List<String> kill = new ArrayList<>(List.of("kill", "-9"));
     kill.add(Long.toString(member.daemon().pid()));
     kill.add(Long.toString(member.pound(FARM).process().pid()));
     kill.add(Long.toString(http(member).pid()));
     keepalived(member).pids().forEach(pid -> kill.add(Long.toString(pid)));
     // Nobody waits for their ends here: what happens meanwhile is what is looked at.
-    Command.run(kill).ok();
+    ExternalCommand.run(kill).assertSuccess();
     network.isolate(member);
   }
 
   /** The machine boots: its memory, kernel tables, addresses and /run are empty. */
-  void boot(Member member) throws Exception {
+  void bootHost(DaemonMember member) throws Exception {
     member.losePower();
     keepalived(member).kill();
     NetworkNamespace host = network.of(member);
     if (holdsVip(member)) {
       host.run("ip", "addr", "del", VIP + "/24", "dev", "eth0");
     }
-    Files.writeString(host.recentTables().resolve(TABLE), "/");
+    Files.writeString(host.recentTablesDirectory().resolve(TABLE), "/");
     Files.deleteIfExists(member.trackFile());
     Files.deleteIfExists(KeepalivedExample.fifo(member));
-    network.join(member);
+    network.reconnect(member);
     http(member).close();
     startPound(member);
     member.start();
@@ -217,7 +225,7 @@ final class VipCluster implements AutoCloseable {
   @Override
   public void close() throws Exception {
     keepalived.values().forEach(KeepalivedProcess::close);
-    for (PoundHttp each : http.values()) {
+    for (PoundHttpSimulator each : http.values()) {
       each.close();
     }
     cluster.close();

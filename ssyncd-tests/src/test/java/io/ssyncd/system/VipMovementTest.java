@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Cluster;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,17 +38,17 @@ class VipMovementTest {
 
   @TempDir Path dir;
   private VipCluster balancers;
-  private Cluster cluster;
+  private DaemonCluster cluster;
   private String setup;
 
   private interface Action {
-    void on(Member leader) throws Exception;
+    void on(DaemonMember leader) throws Exception;
   }
 
   @BeforeEach
-  void isPossible() {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    assumeTrue(KeepalivedProcess.installed(), "there is a keepalived");
+  void requireRootAndKeepalived() {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
   }
 
   @AfterEach
@@ -76,64 +76,65 @@ class VipMovementTest {
     balancers = new VipCluster(dir, new KeepalivedExample(text), line);
     cluster = balancers.cluster();
     balancers.start();
-    settled().pound(VipCluster.FARM).traffic("first-", SESSIONS);
+    awaitStableVipHolder().pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
     cluster.awaitCount("http", VipCluster.FARM, SESSIONS);
   }
 
   /** Waits until one member serves and no member has had a warning about the VIP for a while. */
-  private Member settled() {
-    Member unused = balancers.awaitMaster();
+  private DaemonMember awaitStableVipHolder() {
+    DaemonMember unused = balancers.awaitMaster();
     await()
-        .atMost(Cluster.PATIENCE)
+        .atMost(DaemonCluster.TIMEOUT)
         .during(Duration.ofMillis(1500))
         .until(
             () ->
                 cluster.members().stream()
                     .allMatch(
                         each ->
-                            each.answers()
-                                && !each.warns("vip-refused")
-                                && !each.warns("vip-elsewhere")));
+                            each.isActive()
+                                && !each.hasWarning("vip-refused")
+                                && !each.hasWarning("vip-elsewhere")));
     return balancers.awaitMaster();
   }
 
   /** The member that keepalived would choose last. */
-  private Member lowestOtherThan(Member leader) {
-    List<Member> members = cluster.members();
+  private DaemonMember lowestOtherThan(DaemonMember leader) {
+    List<DaemonMember> members = cluster.members();
     return members.get(members.get(2) == leader ? 1 : 2);
   }
 
-  private void switchTo(Member member) {
-    member.ctl("switch", "master").ok();
+  private void switchTo(DaemonMember member) {
+    member.runCtl("switch", "master").assertSuccess();
   }
 
   /** Runs an action and waits for another member to serve; returns the VIP's arrivals. */
-  private List<String> moves(String what, Member leader, Action action) throws Exception {
-    List<Member> others = cluster.members().stream().filter(each -> each != leader).toList();
-    try (VipPath path = new VipPath(balancers)) {
+  private List<String> recordVipMoves(String what, DaemonMember leader, Action action)
+      throws Exception {
+    List<DaemonMember> others = cluster.members().stream().filter(each -> each != leader).toList();
+    try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
       action.on(leader);
       cluster.awaitThat(
           "another member serves after " + what,
-          () -> balancers.holders(others).stream().anyMatch(VipCluster::ingests));
+          () -> balancers.vipHolders(others).stream().anyMatch(VipCluster::isIngesting));
       log.info("{}, {} on {}: {}", setup, what, leader.name(), path);
       return path.arrivals();
     }
   }
 
   /** Returns the old leader. */
-  private Member movesDirectly(String what, Action action) throws Exception {
-    Member leader = settled();
-    List<String> arrivals = moves(what, leader, action);
+  private DaemonMember assertVipMovesDirectly(String what, Action action) throws Exception {
+    DaemonMember leader = awaitStableVipHolder();
+    List<String> arrivals = recordVipMoves(what, leader, action);
     assertThat(arrivals).as(what).containsExactly(balancers.awaitMaster().name());
     return leader;
   }
 
   @Test
   @Tag("long")
-  void aSwitchAndAStopMoveTheVipOnlyToTheNextLeader() throws Exception {
+  void switchAndShutdownMoveTheVipDirectlyToTheNewLeader() throws Exception {
     start("priority", true);
-    movesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
-    movesDirectly("SIGTERM", Member::stop);
+    assertVipMovesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
+    assertVipMovesDirectly("SIGTERM", DaemonMember::stop);
   }
 
   @ParameterizedTest
@@ -142,35 +143,36 @@ class VipMovementTest {
   void everyPlannedHandoverMovesTheVipOnlyToTheNextLeader(String gate, boolean heartbeat)
       throws Exception {
     start(gate, heartbeat);
-    movesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
-    movesDirectly("maintenance on", leader -> leader.ctl("maintenance", "on").ok())
-        .ctl("maintenance", "off")
-        .ok();
-    movesDirectly("SIGTERM", Member::stop).start();
-    balancers.startPound(movesDirectly("a dead Pound", balancers::killPound));
-    movesDirectly("drain", leader -> leader.ctl("drain").ok());
+    assertVipMovesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
+    assertVipMovesDirectly(
+            "maintenance on", leader -> leader.runCtl("maintenance", "on").assertSuccess())
+        .runCtl("maintenance", "off")
+        .assertSuccess();
+    assertVipMovesDirectly("SIGTERM", DaemonMember::stop).start();
+    balancers.startPound(assertVipMovesDirectly("a dead Pound", balancers::killPound));
+    assertVipMovesDirectly("drain", leader -> leader.runCtl("drain").assertSuccess());
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"priority", "strict", FOLLOW_VIP})
   @Tag("share-7")
-  void aHungDaemonLosesTheVipAndAPausedOneKeepsIt(String gate) throws Exception {
+  void hungDaemonLosesTheVipButBrieflyPausedDaemonKeepsIt(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
-      pauseKeepsTheVip(settled());
-      Member hung = settled();
-      assertThat(moves("a hang", hung, Member::suspend)).isNotEmpty();
+      assertPauseKeepsVip(awaitStableVipHolder());
+      DaemonMember hung = awaitStableVipHolder();
+      assertThat(recordVipMoves("a hang", hung, DaemonMember::suspend)).isNotEmpty();
       cluster.awaitThat("the hung member has lost the VIP", () -> !balancers.holdsVip(hung));
       hung.resume();
     }
   }
 
-  private void pauseKeepsTheVip(Member leader) throws Exception {
-    try (VipPath path = new VipPath(balancers)) {
+  private void assertPauseKeepsVip(DaemonMember leader) throws Exception {
+    try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
       leader.suspend();
       TimeUnit.SECONDS.sleep(1); // the mishap itself
       leader.resume();
-      Member next = settled();
+      DaemonMember next = awaitStableVipHolder();
       log.info("{}, a pause on {}: {}", setup, leader.name(), path);
       assertThat(path.arrivals()).isEmpty();
       assertThat(next).isSameAs(leader);
@@ -181,57 +183,60 @@ class VipMovementTest {
   @Tag("share-7")
   void theVipStaysIfAllDaemonsHang() throws Exception {
     start("strict", true);
-    Member leader = settled();
-    cluster.members().forEach(Member::suspend);
+    DaemonMember leader = awaitStableVipHolder();
+    cluster.members().forEach(DaemonMember::suspend);
     cluster.awaitThat(
         "every check has failed",
         () ->
             cluster.members().stream()
                 .allMatch(
-                    each -> balancers.keepalived(each).said().contains("(ssyncd_alive) failed")));
+                    each ->
+                        balancers.keepalived(each).readLog().contains("(ssyncd_alive) failed")));
     await()
         .during(Duration.ofSeconds(2))
-        .until(() -> balancers.holders(cluster.members()).equals(List.of(leader)));
-    cluster.members().forEach(Member::resume);
+        .until(() -> balancers.vipHolders(cluster.members()).equals(List.of(leader)));
+    cluster.members().forEach(DaemonMember::resume);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"priority", "strict"})
   @Tag("share-7")
-  void afterACrashTheVipAndLeadershipEndOnOneMember(String gate) throws Exception {
+  void vipAndLeadershipConvergeOnOneMemberAfterACrash(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
-      Member dead = settled();
-      assertThat(moves("a crash", dead, balancers::die)).isNotEmpty();
-      balancers.boot(dead);
-      assertThat(settled().pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+      DaemonMember dead = awaitStableVipHolder();
+      assertThat(recordVipMoves("a crash", dead, balancers::crashHost)).isNotEmpty();
+      balancers.bootHost(dead);
+      assertThat(awaitStableVipHolder().pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
     }
   }
 
   @Test
   @Tag("share-7")
-  void aStandbyBehindTheStrictGateNoticesThatItCannotGetTheVip() throws Exception {
+  void standbyWithStrictGateWarnsWhenKeepalivedOrItsLinkIsDown() throws Exception {
     start("strict", true);
-    Member standby = lowestOtherThan(settled());
+    DaemonMember standby = lowestOtherThan(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);
     NetworkNamespace host = balancers.network().of(standby);
-    isRefusedBetween(standby, "kill -9", any -> keepalived.kill(), any -> keepalived.start());
-    isRefusedBetween(standby, "a stop", any -> keepalived.stop(), any -> keepalived.start());
-    isRefusedBetween(
+    assertVipRefusedUntilRepair(
+        standby, "kill -9", any -> keepalived.kill(), any -> keepalived.start());
+    assertVipRefusedUntilRepair(
+        standby, "a stop", any -> keepalived.stop(), any -> keepalived.start());
+    assertVipRefusedUntilRepair(
         standby,
         "a link failure",
         any -> host.run("ip", "link", "set", "eth0", "down"),
         any -> host.run("ip", "link", "set", "eth0", "up"));
   }
 
-  private void isRefusedBetween(Member member, String what, Action mishap, Action repair)
-      throws Exception {
+  private void assertVipRefusedUntilRepair(
+      DaemonMember member, String what, Action fault, Action repair) throws Exception {
     long start = System.nanoTime();
-    mishap.on(member);
-    cluster.awaitThat(what + " is noticed", () -> member.warns("vip-refused"));
+    fault.on(member);
+    cluster.awaitThat(what + " is noticed", () -> member.hasWarning("vip-refused"));
     long noticed = System.nanoTime();
     repair.on(member);
-    cluster.awaitThat("the repair is noticed", () -> !member.warns("vip-refused"));
+    cluster.awaitThat("the repair is noticed", () -> !member.hasWarning("vip-refused"));
     log.info(
         "{} was noticed after {} ms, and its repair after {} ms",
         what,

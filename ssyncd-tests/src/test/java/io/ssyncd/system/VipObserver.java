@@ -2,7 +2,7 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,8 +20,8 @@ final class VipObserver {
   private final VipCluster balancers;
   private final Set<String> sessions = new HashSet<>();
   private final Set<String> entries = new HashSet<>();
-  private final List<String> found = new ArrayList<>();
-  private int looks;
+  private final List<String> violations = new ArrayList<>();
+  private int checkCount;
 
   VipObserver(VipCluster balancers) {
     this.balancers = balancers;
@@ -34,15 +34,15 @@ final class VipObserver {
   }
 
   /** Looks at balancers that live. */
-  void look(List<Member> living) {
-    for (Member member : living) {
+  void checkVipHolders(List<DaemonMember> living) {
+    for (DaemonMember member : living) {
       if (balancers.holdsVip(member)) {
-        looks++;
+        checkCount++;
         // What is missing now was missing when the address was seen: a leader deletes nothing here.
         int missing = missing(sessions, member.pound(VipCluster.FARM).sessions());
         int missingEntries = missing(entries, balancers.entries(member));
-        if ((missing > 0 || missingEntries > 0) && !saysSo(member)) {
-          found.add(
+        if ((missing > 0 || missingEntries > 0) && !reportsDegraded(member)) {
+          violations.add(
               "%s holds the address without %d of %d sessions and %d of %d entries"
                   .formatted(
                       member.name(), missing, sessions.size(), missingEntries, entries.size()));
@@ -58,12 +58,12 @@ final class VipObserver {
   }
 
   /** Degraded: after its deadline, or without a majority, a node may serve, and says it. */
-  private static boolean saysSo(Member member) {
-    return track(member) == 50;
+  private static boolean reportsDegraded(DaemonMember member) {
+    return readTrackFile(member) == 50;
   }
 
   /** What a track file says, as keepalived reads it. */
-  static int track(Member member) {
+  static int readTrackFile(DaemonMember member) {
     Path file = member.trackFile();
     try {
       return Integer.parseInt(Files.readString(file).strip());
@@ -74,7 +74,7 @@ final class VipObserver {
 
   /** Fails if the address was ever on a balancer that was not done. */
   void check() {
-    assertThat(found).as("of %d looks at a balancer with the address", looks).isEmpty();
-    assertThat(looks).as("looks at a balancer with the address").isPositive();
+    assertThat(violations).as("of %d looks at a balancer with the address", checkCount).isEmpty();
+    assertThat(checkCount).as("looks at a balancer with the address").isPositive();
   }
 }

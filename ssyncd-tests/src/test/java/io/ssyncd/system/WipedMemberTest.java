@@ -3,10 +3,10 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,18 +33,18 @@ class WipedMemberTest {
 
   @Test
   @Tag("share-8")
-  void aHundredThousandSessionsAreBackInAnEmptiedMember() {
-    try (Cluster cluster =
+  void wipedMemberCatchesUpWithHundredThousandSessions() {
+    try (DaemonCluster cluster =
         ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.ONE_SERVICE).build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
       for (int held = 20_000; held <= SESSIONS; held += 20_000) {
-        leader.pound("f1").traffic("upto-" + held + "-", 20_000);
+        leader.pound("f1").generateTraffic("upto-" + held + "-", 20_000);
         cluster.awaitSessions("f1", held);
       }
-      Member emptied = cluster.followers().get(0);
-      final JsonNode before = cluster.awaitEqual();
+      DaemonMember emptied = cluster.followers().get(0);
+      final JsonNode before = cluster.awaitConvergence();
       emptied.kill();
-      emptied.wipe();
+      emptied.deleteDataDirectory();
 
       final long began = System.nanoTime();
       emptied.start();
@@ -66,59 +66,59 @@ class WipedMemberTest {
 
   /** Its disk lost the log and the snapshots, and kept what it had promised. */
   @Test
-  void aMemberThatLostItsLogAloneDoesNotStartAndSaysHowItRejoins() throws IOException {
-    try (Cluster cluster =
+  void memberThatLostOnlyItsLogRefusesToStartAndPrintsRecoverySteps() throws IOException {
+    try (DaemonCluster cluster =
         ClusterSpec.in(dir)
-            .line("cluster.durability = fsync")
+            .addConfigLine("cluster.durability = fsync")
             .farm("f1", Farms.ONE_SERVICE)
             .build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", SOME);
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SOME);
       cluster.awaitSessions("f1", SOME);
-      Member hurt = cluster.followers().get(0);
+      DaemonMember hurt = cluster.followers().get(0);
       hurt.kill();
-      final Path log = loseTheLog(hurt);
+      final Path log = deleteLogAndSnapshots(hurt);
 
       assertThat(hurt.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
       String way = "mv " + log + " " + log + ".damaged";
       assertThat(hurt.output()).contains("acknowledged index", "lost data", way);
 
-      Command.run(List.of(way.split(" "))).ok();
+      ExternalCommand.run(List.of(way.split(" "))).assertSuccess();
       hurt.start();
       cluster.awaitSessions("f1", SOME);
-      leader.pound("f1").traffic("after-", SOME);
+      leader.pound("f1").generateTraffic("after-", SOME);
       cluster.awaitSessions("f1", 2 * SOME);
-      assertThat(leader.ctl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exit()).isZero();
     }
   }
 
   /** With everything, ledgers too, it is a new member by all that it knows: the others fill it. */
   @Test
-  void aMemberThatLostEverythingIsFilledAndItsVoteCountsAgain() {
-    try (Cluster cluster =
+  void wipedMemberCatchesUpAndCountsTowardsQuorumAgain() {
+    try (DaemonCluster cluster =
         ClusterSpec.in(dir)
-            .line("cluster.durability = fsync")
+            .addConfigLine("cluster.durability = fsync")
             .farm("f1", Farms.ONE_SERVICE)
             .build()) {
-      Member leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").traffic("client-", SOME);
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SOME);
       cluster.awaitSessions("f1", SOME);
-      Member emptied = cluster.followers().get(0);
+      DaemonMember emptied = cluster.followers().get(0);
       emptied.kill();
-      emptied.wipe();
+      emptied.deleteDataDirectory();
       emptied.start();
       cluster.awaitSessions("f1", SOME);
 
-      cluster.followers().stream().filter(one -> one != emptied).forEach(Member::kill);
-      leader.pound("f1").traffic("with-it-", SOME);
+      cluster.followers().stream().filter(one -> one != emptied).forEach(DaemonMember::kill);
+      leader.pound("f1").generateTraffic("with-it-", SOME);
       cluster.awaitSessions("f1", 2 * SOME);
     }
   }
 
   /** Returns the directory that it was in. */
-  private static Path loseTheLog(Member member) throws IOException {
+  private static Path deleteLogAndSnapshots(DaemonMember member) throws IOException {
     List<Path> lost;
-    try (Stream<Path> files = Files.walk(member.data())) {
+    try (Stream<Path> files = Files.walk(member.dataDirectory())) {
       lost =
           files
               .filter(file -> file.getFileName().toString().matches("ssyncd-.*\\.(log|snapshot)"))

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
-import io.ssyncd.testkit.StandInPound;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.PoundSimulatorProcess;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,8 +31,8 @@ class WriteTest {
   private static final int GOOD = 9_990;
 
   @TempDir Path dir;
-  private Cluster cluster;
-  private StandInPound other;
+  private DaemonCluster cluster;
+  private PoundSimulatorProcess other;
 
   @AfterEach
   void stop() {
@@ -46,10 +46,10 @@ class WriteTest {
 
   /** The follower's pound.cfg has a service less, a disabled backend, and a moved one. */
   @Test
-  void ofTenThousandSessionsTheTenThatAreRefusedAreNamedAndPoundLives() throws Exception {
+  void writeReportsRejectedSessionsAndWritesTheRestWithoutCrashingPound() throws Exception {
     cluster =
-        ClusterSpec.in(dir).writtenOnPromotion().farm("f1", "2x86400,3x86400,2x86400").build();
-    Member leader = cluster.startPounds().start().awaitLeader();
+        ClusterSpec.in(dir).disableStandbySync().farm("f1", "2x86400,3x86400,2x86400").build();
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
     List<String> refused = new ArrayList<>();
     for (int i = 0; i < 4; i++) {
       refused.add(add(leader, 2, "no-service-" + i, i % 2));
@@ -62,15 +62,15 @@ class WriteTest {
       add(leader, 0, "good-" + i, i % 2);
     }
     cluster.awaitSessions("f1", GOOD + refused.size());
-    Member follower = cluster.followers().get(0);
+    DaemonMember follower = cluster.followers().get(0);
     follower.pound("f1").kill();
-    Farm changed = changed(Farm.ofSpec("f1", "2x86400,3x86400"));
-    other = StandInPound.start(follower.poundSocket("f1").getParent(), changed);
+    Farm changed = withChangedBackends(Farm.ofSpec("f1", "2x86400,3x86400"));
+    other = PoundSimulatorProcess.start(follower.poundSocket("f1").getParent(), changed);
     cluster.awaitThat(
-        "it is connected", () -> Sources.of(follower, "f1").path("connected").asBoolean());
+        "it is connected", () -> FarmStatusJson.of(follower, "f1").path("connected").asBoolean());
 
-    Command.Result text = follower.ctl("write", "http");
-    JsonNode report = JSON.readTree(follower.ctl("-o", "json", "write", "http").out());
+    ExternalCommand.Result text = follower.runCtl("write", "http");
+    JsonNode report = JSON.readTree(follower.runCtl("-o", "json", "write", "http").out());
 
     assertThat(text.exit()).isEqualTo(65);
     assertThat(text.out()).isEqualTo("error writing http session data\n");
@@ -85,16 +85,16 @@ class WriteTest {
     assertThat(scope.path("refused").asInt()).isEqualTo(refused.size());
     assertThat(namesIn(scope)).isEqualTo(names(follower, refused));
     assertThat(text.err()).doesNotContain("no-service-").doesNotContain("moved-");
-    assertThat(other.alive()).isTrue();
+    assertThat(other.isAlive()).isTrue();
     assertThat(other.sessions()).filteredOn(s -> s.lastAccess() != 1).hasSize(GOOD);
   }
 
-  private static String add(Member member, int service, String key, int backend) {
+  private static String add(DaemonMember member, int service, String key, int backend) {
     member.pound("f1").command("add 0/" + service + " " + key + " " + backend);
     return key;
   }
 
-  private static Farm changed(Farm farm) {
+  private static Farm withChangedBackends(Farm farm) {
     Farm.Listener listener = farm.listeners().get(0);
     Farm.Service second = listener.services().get(1);
     List<Farm.Backend> backends = new ArrayList<>(second.backends());
@@ -121,8 +121,10 @@ class WriteTest {
   }
 
   /** The names by which the daemon calls these keys: {@code show} tells those who may see them. */
-  private static Set<String> names(Member member, List<String> keys) throws Exception {
-    JsonNode shown = JSON.readTree(member.ctl("-o", "json", "show", "http", "--reveal").ok().out());
+  private static Set<String> names(DaemonMember member, List<String> keys) throws Exception {
+    JsonNode shown =
+        JSON.readTree(
+            member.runCtl("-o", "json", "show", "http", "--reveal").assertSuccess().out());
     return StreamSupport.stream(shown.path("items").spliterator(), false)
         .filter(session -> keys.contains(session.path("key").asText()))
         .map(session -> session.path("name").asText())
@@ -131,23 +133,24 @@ class WriteTest {
 
   /** It has read no snapshot, and nobody tells it how much of its log was committed. */
   @Test
-  void aNodeAloneThatWasRestartedSaysThatItKnowsOfNothing() throws Exception {
+  void writeLastKnownFailsAfterRestartWithoutQuorumOrSnapshot() throws Exception {
     cluster =
         ClusterSpec.in(dir)
-            .writtenOnPromotion()
+            .disableStandbySync()
             .members("lb1", "lb2")
             .farm("f1", Farms.LASTING)
             .build();
-    Member leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").traffic("client-", 100);
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("client-", 100);
     cluster.awaitSessions("f1", 100);
-    Member alone = cluster.followers().get(0);
+    DaemonMember alone = cluster.followers().get(0);
     cluster.killAll();
     alone.start();
-    cluster.awaitThat("it answers", () -> alone.ctl("status").exit() == 2);
+    cluster.awaitThat("it answers", () -> alone.runCtl("status").exit() == 2);
 
-    Command.Result text = alone.ctl("write", "--last-known", "http");
-    JsonNode report = JSON.readTree(alone.ctl("-o", "json", "write", "--last-known", "http").out());
+    ExternalCommand.Result text = alone.runCtl("write", "--last-known", "http");
+    JsonNode report =
+        JSON.readTree(alone.runCtl("-o", "json", "write", "--last-known", "http").out());
 
     assertThat(text.exit()).isEqualTo(75);
     assertThat(text.out()).isEqualTo("error writing http session data\n");

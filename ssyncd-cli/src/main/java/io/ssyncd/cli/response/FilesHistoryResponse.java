@@ -15,7 +15,7 @@ public final class FilesHistoryResponse extends JsonView {
     return field("current").asLong();
   }
 
-  public List<FileSetVersion> versions() {
-    return listOf(field("versions"), FileSetVersion::new);
+  public List<FileSetVersionView> versions() {
+    return listOf(field("versions"), FileSetVersionView::new);
   }
 }

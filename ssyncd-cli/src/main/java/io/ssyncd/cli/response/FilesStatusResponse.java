@@ -39,8 +39,8 @@ public final class FilesStatusResponse extends JsonView {
       return field(CURRENT).isObject();
     }
 
-    public FileSetVersion current() {
-      return new FileSetVersion(field(CURRENT));
+    public FileSetVersionView current() {
+      return new FileSetVersionView(field(CURRENT));
     }
 
     public boolean hasComing() {
@@ -48,8 +48,8 @@ public final class FilesStatusResponse extends JsonView {
     }
 
     /** Returns the version that is being published. */
-    public FileSetVersion coming() {
-      return new FileSetVersion(field(COMING));
+    public FileSetVersionView coming() {
+      return new FileSetVersionView(field(COMING));
     }
 
     public List<MemberFiles> members() {

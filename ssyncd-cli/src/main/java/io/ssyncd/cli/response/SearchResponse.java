@@ -107,8 +107,8 @@ public final class SearchResponse extends JsonView {
       return field("older").asLong();
     }
 
-    public List<RecordChange> changes() {
-      return listOf(field("changes"), RecordChange::new);
+    public List<RecordChangeView> changes() {
+      return listOf(field("changes"), RecordChangeView::new);
     }
 
     /** Returns whether the record still exists. */

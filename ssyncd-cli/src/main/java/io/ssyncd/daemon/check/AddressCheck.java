@@ -33,7 +33,7 @@ final class AddressCheck {
   }
 
   List<Warning> warnings() {
-    boolean spansHosts = resolved.values().stream().anyMatch(AddressCheck::needsNetwork);
+    boolean spansHosts = resolved.values().stream().anyMatch(AddressCheck::isNetworkAddress);
     List<Warning> all = new ArrayList<>();
     log.members().forEach((name, at) -> check(name, at, spansHosts).ifPresent(all::add));
     return all;
@@ -43,7 +43,7 @@ final class AddressCheck {
    * Returns whether the lookup result suggests a multi-host cluster. Loopback addresses, the
    * wildcard address and timed-out lookups do not.
    */
-  private static boolean needsNetwork(HostLookup.Result result) {
+  private static boolean isNetworkAddress(HostLookup.Result result) {
     return result
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
@@ -100,7 +100,7 @@ final class AddressCheck {
           WarningCatalogue.ADDRESS_NOT_LOCAL,
           log.member(),
           "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node and cluster.members."
-              .formatted(ownAddress(), log.member()));
+              .formatted(describeOwnAddress(), log.member()));
     } catch (SocketException e) {
       return warning(
           WarningCatalogue.NOT_CHECKED,
@@ -113,7 +113,7 @@ final class AddressCheck {
    * Returns this member's address, such as {@code 10.0.0.1:7777}, followed by the configured host
    * name if there is one.
    */
-  String ownAddress() {
+  String describeOwnAddress() {
     return describe(log.self(), resultOf(log.member()));
   }
 
@@ -132,6 +132,6 @@ final class AddressCheck {
   }
 
   private static Optional<Warning> warning(WarningCatalogue entry, String member, String text) {
-    return Optional.of(entry.with(text, WarningField.MEMBER.is(member)));
+    return Optional.of(entry.with(text, WarningField.MEMBER.withValue(member)));
   }
 }

@@ -48,7 +48,7 @@ public final class SetupCheck {
       }
     }
     boolean datasets = !witness && settings.data().filter(d -> !d.sets().isEmpty()).isPresent();
-    String listens = addresses.ownAddress();
+    String listens = addresses.describeOwnAddress();
     if (datasets) {
       settings.data().orElseThrow().sets().forEach(set -> subjects.add("dataset " + set.name()));
       listens += ", and on port " + settings.data().orElseThrow().port() + " for datasets";

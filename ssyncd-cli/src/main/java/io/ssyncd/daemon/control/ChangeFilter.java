@@ -14,11 +14,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param kind the record kind, such as http
  * @param scope the name of a farm, table or map
- * @param who a session key or client address
+ * @param searchTerm a session key or client address
  * @param operations any of put, delete, clear and restored
  */
 record ChangeFilter(
-    Optional<Kind> kind, Optional<String> scope, Optional<Needle> who, Set<String> operations) {
+    Optional<Kind> kind,
+    Optional<String> scope,
+    Optional<SearchTerm> searchTerm,
+    Set<String> operations) {
   private static final Set<String> OPERATIONS = Set.of("put", "delete", "clear", "restored");
 
   /** The filter that matches every change. */
@@ -29,37 +32,38 @@ record ChangeFilter(
    * Builds a filter from the request fields {@code kind}, {@code scope}, {@code who} and {@code
    * ops}.
    *
-   * @param masked prevents unauthorized clients from searching secret keys
+   * @param redactor prevents unauthorized clients from searching secret keys
    */
-  static ChangeFilter of(ObjectNode request, Masked masked) {
+  static ChangeFilter of(ObjectNode request, SecretRedactor redactor) {
     Set<String> operations = new TreeSet<>();
-    request.path("ops").forEach(word -> operations.add(operation(word.asText())));
+    request.path("ops").forEach(word -> operations.add(validateOperation(word.asText())));
     return new ChangeFilter(
         request.hasNonNull("kind")
-            ? Optional.of(masked.json().kinds().kind(request))
+            ? Optional.of(redactor.unredactedJson().kinds().parseKind(request))
             : Optional.empty(),
         request.hasNonNull("scope")
             ? Optional.of(request.path("scope").asText())
             : Optional.empty(),
         request.hasNonNull("who")
-            ? Optional.of(Needle.of(request.path("who").asText(), masked))
+            ? Optional.of(SearchTerm.of(request.path("who").asText(), redactor))
             : Optional.empty(),
         operations);
   }
 
-  private static String operation(String word) {
+  private static String validateOperation(String word) {
     if (!OPERATIONS.contains(word)) {
       throw new IllegalArgumentException(
-          "the change type must be put, delete, clear or restored, not " + Shown.text(word));
+          "the change type must be put, delete, clear or restored, not "
+              + UntrustedText.quote(word));
     }
     return word;
   }
 
   /** Returns whether a change to a single record matches this filter. */
-  boolean wants(String operation, SessionKey key) {
-    return wantsOperation(operation)
-        && wantsScope(key.kind(), key.scopeName())
-        && (who.isEmpty() || who.get().matches(key));
+  boolean matches(String operation, SessionKey key) {
+    return matchesOperation(operation)
+        && matchesScope(key.kind(), key.scopeName())
+        && (searchTerm.isEmpty() || searchTerm.get().matches(key));
   }
 
   /**
@@ -68,24 +72,24 @@ record ChangeFilter(
    *
    * @param name the affected farm or table, or null if all records of the kind are affected
    */
-  boolean wants(String operation, Kind itsKind, @Nullable String name) {
-    return wantsOperation(operation) && wantsScope(itsKind, name);
+  boolean matches(String operation, Kind changedKind, @Nullable String name) {
+    return matchesOperation(operation) && matchesScope(changedKind, name);
   }
 
   /**
    * Returns whether a change that affects all records, such as a snapshot restore, matches this
    * filter.
    */
-  boolean wants(String operation) {
-    return wantsOperation(operation);
+  boolean matches(String operation) {
+    return matchesOperation(operation);
   }
 
-  private boolean wantsOperation(String operation) {
+  private boolean matchesOperation(String operation) {
     return operations.isEmpty() || operations.contains(operation);
   }
 
-  private boolean wantsScope(Kind itsKind, @Nullable String name) {
-    return (kind.isEmpty() || kind.get() == itsKind)
+  private boolean matchesScope(Kind changedKind, @Nullable String name) {
+    return (kind.isEmpty() || kind.get() == changedKind)
         && (scope.isEmpty() || name == null || scope.get().equals(name));
   }
 }

@@ -19,19 +19,19 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One control socket connection, which reads a request and writes the response lines. Confined to
- * one thread, except for {@link #waitedLongerThan}, {@link #leave} and {@link #close}.
+ * one thread, except for {@link #hasTimedOut}, {@link #evict} and {@link #close}.
  */
-final class ControlConnection implements Reply, AutoCloseable {
+final class ControlConnection implements ControlResponse, AutoCloseable {
   /** Items are sent in chunks of about this size. */
   private static final int CHUNK_BYTES = 32 * 1024;
 
-  /** The number of bytes that {@link #isEnough} reads and discards per call. */
-  private static final int ENOUGH_BYTES = 64;
+  /** The number of bytes that {@link #isStopRequested} reads and discards per call. */
+  private static final int STOP_SIGNAL_BUFFER_BYTES = 64;
 
   private static final Logger log = LoggerFactory.getLogger(ControlConnection.class);
 
   private final SocketChannel channel;
-  private final Role role;
+  private final ControlAccessRole role;
   private final ObjectMapper json;
   private final ByteArrayOutputStream pending = new ByteArrayOutputStream(CHUNK_BYTES);
 
@@ -42,17 +42,17 @@ final class ControlConnection implements Reply, AutoCloseable {
   private volatile long waitingSince;
 
   /** The bytes that were read together with the request line but follow its newline. */
-  private ByteBuffer behind = ByteBuffer.allocate(0);
+  private ByteBuffer bytesAfterRequest = ByteBuffer.allocate(0);
 
   /** True until the request line has been read. */
-  private volatile boolean asking = true;
+  private volatile boolean readingRequest = true;
 
   /** Stops a long-lived streaming response. Null if the response is not long-lived. */
-  private volatile @Nullable Runnable end;
+  private volatile @Nullable Runnable evictionCallback;
 
-  private volatile boolean leaves;
+  private volatile boolean evicted;
 
-  ControlConnection(SocketChannel channel, Role role, ObjectMapper json) {
+  ControlConnection(SocketChannel channel, ControlAccessRole role, ObjectMapper json) {
     this.channel = channel;
     this.role = role;
     this.json = json;
@@ -62,8 +62,8 @@ final class ControlConnection implements Reply, AutoCloseable {
    * Reads the request line without its newline. Returns empty if the client disconnected, or if the
    * request was too long and an error was sent.
    */
-  Optional<byte[]> readRequest(int most) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(most);
+  Optional<byte[]> readRequest(int limit) throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocate(limit);
     beginClientWait();
     try {
       while (buffer.hasRemaining()) {
@@ -75,64 +75,64 @@ final class ControlConnection implements Reply, AutoCloseable {
           if (buffer.get(i) == '\n') {
             byte[] line = new byte[i];
             buffer.get(0, line);
-            behind = buffer.flip().position(i + 1).slice();
+            bytesAfterRequest = buffer.flip().position(i + 1).slice();
             return Optional.of(line);
           }
         }
       }
     } finally {
       endClientWait();
-      asking = false;
+      readingRequest = false;
     }
-    error(Exit.USAGE, "the request exceeds the limit of " + most + " bytes");
+    sendError(ExitCode.USAGE, "the request exceeds the limit of " + limit + " bytes");
     return Optional.empty();
   }
 
   @Override
-  public InputStream body() {
+  public InputStream requestBody() {
     return new Body();
   }
 
   @Override
-  public Access access() throws IOException {
-    return Access.of(channel, role);
+  public ControlClientCredentials clientCredentials() throws IOException {
+    return ControlClientCredentials.of(channel, role);
   }
 
   @Override
-  public void lasts(Runnable toEnd) {
-    end = toEnd;
+  public void markLongLived(Runnable onEviction) {
+    evictionCallback = onEviction;
   }
 
   /** Returns whether this connection can be evicted to admit a newer client. */
-  boolean canLeave() {
-    return end != null && !leaves;
+  boolean isEvictable() {
+    return evictionCallback != null && !evicted;
   }
 
   /**
    * Returns whether this connection was evicted. An evicted connection stays open only until its
    * client has been notified.
    */
-  boolean leaves() {
-    return leaves;
+  boolean isEvicted() {
+    return evicted;
   }
 
   /**
    * Stops the response to free a connection slot. The response must have been marked with {@link
-   * #lasts}.
+   * #markLongLived}.
    */
-  void leave() {
-    leaves = true;
-    Objects.requireNonNull(end).run();
+  void evict() {
+    evicted = true;
+    Objects.requireNonNull(evictionCallback).run();
   }
 
   @Override
-  public boolean isEnough() throws IOException {
-    if (behind.hasRemaining()) {
+  public boolean isStopRequested() throws IOException {
+    if (bytesAfterRequest.hasRemaining()) {
       return true;
     }
     channel.configureBlocking(false);
     try {
-      return channel.read(ByteBuffer.allocate(ENOUGH_BYTES)) > 0;
+      return channel.read(ByteBuffer.allocate(STOP_SIGNAL_BUFFER_BYTES)) > 0;
     } finally {
       channel.configureBlocking(true);
     }
@@ -151,9 +151,9 @@ final class ControlConnection implements Reply, AutoCloseable {
 
     @Override
     public int read(byte[] to, int offset, int length) throws IOException {
-      if (behind.hasRemaining()) {
-        int part = Math.min(length, behind.remaining());
-        behind.get(to, offset, part);
+      if (bytesAfterRequest.hasRemaining()) {
+        int part = Math.min(length, bytesAfterRequest.remaining());
+        bytesAfterRequest.get(to, offset, part);
         return part;
       }
       beginClientWait();
@@ -166,29 +166,29 @@ final class ControlConnection implements Reply, AutoCloseable {
   }
 
   @Override
-  public void item(JsonNode item) throws IOException {
-    line(json.createObjectNode().set("item", item));
+  public void sendItem(JsonNode item) throws IOException {
+    bufferLine(json.createObjectNode().set("item", item));
     if (pending.size() >= CHUNK_BYTES) {
       flush();
     }
   }
 
   @Override
-  public void result(int exit, JsonNode result) throws IOException {
+  public void sendResult(int exit, JsonNode result) throws IOException {
     ObjectNode last = json.createObjectNode();
     last.put("exit", exit);
     last.set("result", result);
-    line(last);
+    bufferLine(last);
     flush();
   }
 
   @Override
-  public void error(int exit, String error) throws IOException {
-    line(json.createObjectNode().put("exit", exit).put("error", error));
+  public void sendError(int exit, String error) throws IOException {
+    bufferLine(json.createObjectNode().put("exit", exit).put("error", error));
     flush();
   }
 
-  private void line(JsonNode node) throws IOException {
+  private void bufferLine(JsonNode node) throws IOException {
     pending.write(json.writeValueAsString(node).getBytes(StandardCharsets.UTF_8));
     pending.write('\n');
   }
@@ -219,10 +219,10 @@ final class ControlConnection implements Reply, AutoCloseable {
    * Returns whether the client has taken too long to send its request, or has stalled for too long
    * afterwards.
    */
-  boolean waitedLongerThan(Duration forRequest, Duration forReading) {
-    Duration most = asking || leaves ? forRequest : forReading;
+  boolean hasTimedOut(Duration requestTimeout, Duration stallTimeout) {
+    Duration limit = readingRequest || evicted ? requestTimeout : stallTimeout;
     long since = waitingSince;
-    return since != 0 && System.nanoTime() - since > most.toNanos();
+    return since != 0 && System.nanoTime() - since > limit.toNanos();
   }
 
   @Override

@@ -28,10 +28,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Listens on the Unix control socket of one {@link Role} and passes permitted requests to {@link
- * Requests}. Each connection has its own thread, with at most {@value #MAX_CONNECTIONS} at once. At
- * the limit, a long-lived response, such as a forgotten {@code ssyncdctl watch}, is evicted to
- * admit a new client.
+ * Listens on the Unix control socket of one {@link ControlAccessRole} and passes permitted requests
+ * to {@link ControlRequestDispatcher}. Each connection has its own thread, with at most {@value
+ * #MAX_CONNECTIONS} at once. At the limit, a long-lived response, such as a forgotten {@code
+ * ssyncdctl watch}, is evicted to admit a new client.
  */
 public final class ControlSocket implements AutoCloseable {
   /**
@@ -44,13 +44,13 @@ public final class ControlSocket implements AutoCloseable {
   public static final int MAX_REQUEST_BYTES = 64 * 1024;
 
   /** A client that stops reading its response for this long is disconnected. */
-  static final Duration PATIENCE = Duration.ofSeconds(30);
+  static final Duration STALL_TIMEOUT = Duration.ofSeconds(30);
 
   /**
    * A client that has not sent a complete request within this time is disconnected to free its
    * connection slot.
    */
-  static final Duration REQUEST_PATIENCE = Duration.ofSeconds(5);
+  static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
 
   /**
    * The pause after a failed accept, because errors such as "too many open files" would repeat
@@ -62,18 +62,19 @@ public final class ControlSocket implements AutoCloseable {
    * The file mode of the additional sockets for the groups in {@code control.viewers} and {@code
    * control.secrets}.
    */
-  static final Set<PosixFilePermission> GROUPS = PosixFilePermissions.fromString("rw-rw----");
+  static final Set<PosixFilePermission> GROUP_ACCESS_MODE =
+      PosixFilePermissions.fromString("rw-rw----");
 
   private static final Logger log = LoggerFactory.getLogger(ControlSocket.class);
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  private final Role role;
+  private final ControlAccessRole role;
   private final Path path;
   private Set<PosixFilePermission> mode;
   private Optional<String> group;
-  private final Requests requests;
-  private final Duration requestPatience;
-  private final Duration patience;
+  private final ControlRequestDispatcher requests;
+  private final Duration requestTimeout;
+  private final Duration stallTimeout;
   private volatile ServerSocketChannel server;
   private volatile boolean closed;
   private String lastFailure = "";
@@ -85,7 +86,7 @@ public final class ControlSocket implements AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("control-reaper"));
 
   /**
-   * Opens the main control socket, which has the role {@link Role#GROUP}.
+   * Opens the main control socket, which has the role {@link ControlAccessRole#GROUP}.
    *
    * @param path the socket path; a missing directory is created and a stale socket is replaced
    * @param mode the socket's file permissions
@@ -93,51 +94,57 @@ public final class ControlSocket implements AutoCloseable {
    * @throws IOException if the path is not a socket or belongs to a running daemon
    */
   public ControlSocket(
-      Path path, Set<PosixFilePermission> mode, Optional<String> group, Requests requests)
-      throws IOException {
-    this(Role.GROUP, path, mode, group, requests, REQUEST_PATIENCE, PATIENCE);
-  }
-
-  /** Opens the additional socket of a role, accessible to the given Unix group. */
-  ControlSocket(Role role, Path control, String group, Requests requests) throws IOException {
-    this(
-        role,
-        role.socket(control),
-        GROUPS,
-        Optional.of(group),
-        requests,
-        REQUEST_PATIENCE,
-        PATIENCE);
-  }
-
-  ControlSocket(
-      Role role,
       Path path,
       Set<PosixFilePermission> mode,
       Optional<String> group,
-      Requests requests,
-      Duration requestPatience,
-      Duration patience)
+      ControlRequestDispatcher requests)
+      throws IOException {
+    this(ControlAccessRole.GROUP, path, mode, group, requests, REQUEST_TIMEOUT, STALL_TIMEOUT);
+  }
+
+  /** Opens the additional socket of a role, accessible to the given Unix group. */
+  ControlSocket(
+      ControlAccessRole role, Path control, String group, ControlRequestDispatcher requests)
+      throws IOException {
+    this(
+        role,
+        role.socketPath(control),
+        GROUP_ACCESS_MODE,
+        Optional.of(group),
+        requests,
+        REQUEST_TIMEOUT,
+        STALL_TIMEOUT);
+  }
+
+  ControlSocket(
+      ControlAccessRole role,
+      Path path,
+      Set<PosixFilePermission> mode,
+      Optional<String> group,
+      ControlRequestDispatcher requests,
+      Duration requestTimeout,
+      Duration stallTimeout)
       throws IOException {
     this.role = role;
     this.path = path.toAbsolutePath();
     this.mode = mode;
     this.group = group;
     this.requests = requests;
-    this.requestPatience = requestPatience;
-    this.patience = patience;
-    this.server = SocketFile.listen(role, this.path, mode, group);
+    this.requestTimeout = requestTimeout;
+    this.stallTimeout = stallTimeout;
+    this.server = ControlSocketFile.listen(role, this.path, mode, group);
   }
 
   /** Starts accepting connections. */
   public void start() {
-    Threads.startDaemon("control-accept", this::accept);
-    long period = Math.max(10, Math.min(requestPatience.toMillis(), patience.toMillis()) / 4);
+    Threads.startDaemon("control-accept", this::acceptConnections);
+    long period = Math.max(10, Math.min(requestTimeout.toMillis(), stallTimeout.toMillis()) / 4);
     ScheduledFuture<?> unused =
-        reaper.scheduleWithFixedDelay(this::look, period, period, TimeUnit.MILLISECONDS);
+        reaper.scheduleWithFixedDelay(
+            this::runPeriodicChecks, period, period, TimeUnit.MILLISECONDS);
   }
 
-  private void accept() {
+  private void acceptConnections() {
     while (true) {
       try {
         SocketChannel channel = server.accept();
@@ -147,8 +154,8 @@ public final class ControlSocket implements AutoCloseable {
         }
         ControlConnection connection = new ControlConnection(channel, role, JSON);
         open.add(connection);
-        boolean room = hasRoom();
-        Threads.startDaemon("control", () -> serve(connection, room));
+        boolean withinLimit = isWithinConnectionLimit();
+        Threads.startDaemon("control", () -> serve(connection, withinLimit));
       } catch (ClosedChannelException e) {
         if (closed) {
           return;
@@ -160,7 +167,7 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private void serve(ControlConnection connection, boolean room) {
+  private void serve(ControlConnection connection, boolean withinLimit) {
     try (connection) {
       // Read the request even if it will be refused, because closing with unread input could reset
       // the connection and lose the response.
@@ -169,9 +176,9 @@ public final class ControlSocket implements AutoCloseable {
         return;
       }
       // Check the limit again, because other clients may have disconnected since the accept.
-      if (!room && !hasRoom() && !oneLeaves()) {
-        connection.error(
-            Exit.TRY_AGAIN,
+      if (!withinLimit && !isWithinConnectionLimit() && !evictOldestStream()) {
+        connection.sendError(
+            ExitCode.TRY_AGAIN,
             "the daemon has reached its limit of "
                 + MAX_CONNECTIONS
                 + " control connections; retry later");
@@ -181,13 +188,13 @@ public final class ControlSocket implements AutoCloseable {
       try {
         request = JSON.readTree(line.get());
       } catch (IOException e) {
-        connection.error(Exit.USAGE, "the request is not valid JSON");
+        connection.sendError(ExitCode.USAGE, "the request is not valid JSON");
         return;
       }
       if (request instanceof ObjectNode object) {
-        answer(object, connection);
+        authorizeAndDispatch(object, connection);
       } else {
-        connection.error(Exit.USAGE, "the request is not a JSON object");
+        connection.sendError(ExitCode.USAGE, "the request is not a JSON object");
       }
     } catch (IOException e) {
       log.debug(
@@ -199,60 +206,61 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private void answer(ObjectNode request, ControlConnection connection) throws IOException {
+  private void authorizeAndDispatch(ObjectNode request, ControlConnection connection)
+      throws IOException {
     String verb = request.path("verb").asText();
-    if (role.mayUse(verb) || connection.access().role().mayUse(verb)) {
-      requests.answer(request, connection);
+    if (role.allowsCommand(verb) || connection.clientCredentials().role().allowsCommand(verb)) {
+      requests.dispatch(request, connection);
     } else {
-      connection.error(
-          Exit.NO_PERMISSION,
+      connection.sendError(
+          ExitCode.NO_PERMISSION,
           "permission denied: the group in "
-              + role.key()
+              + role.configKey()
               + " has read-only access; run "
-              + Shown.text(verb)
+              + UntrustedText.quote(verb)
               + " as root or as a user of the group in control.group");
     }
   }
 
-  private boolean hasRoom() {
-    return open.stream().filter(one -> !one.leaves()).count() <= MAX_CONNECTIONS;
+  private boolean isWithinConnectionLimit() {
+    return open.stream().filter(one -> !one.isEvicted()).count() <= MAX_CONNECTIONS;
   }
 
   /**
    * Evicts the oldest connection with a long-lived response. Returns false if there is no such
    * connection.
    */
-  private boolean oneLeaves() {
+  private boolean evictOldestStream() {
     synchronized (open) {
       Optional<ControlConnection> oldest =
-          open.stream().filter(ControlConnection::canLeave).findFirst();
-      oldest.ifPresent(ControlConnection::leave);
+          open.stream().filter(ControlConnection::isEvictable).findFirst();
+      oldest.ifPresent(ControlConnection::evict);
       return oldest.isPresent();
     }
   }
 
   /** Changes the socket's file mode and group. Existing connections stay open. */
-  synchronized void admit(Set<PosixFilePermission> others, Optional<String> newGroup)
+  synchronized void updatePermissions(Set<PosixFilePermission> newMode, Optional<String> newGroup)
       throws IOException {
-    SocketFile.admit(role, path, others, newGroup);
-    mode = others;
+    ControlSocketFile.applyPermissions(role, path, newMode, newGroup);
+    mode = newMode;
     group = newGroup;
   }
 
-  private void look() {
-    reap();
-    renew();
+  private void runPeriodicChecks() {
+    closeStalledConnections();
+    recreateIfDeleted();
   }
 
   /**
    * Re-creates a deleted socket file, so that a cleanup of /run cannot make the daemon unreachable.
    */
-  private synchronized void renew() {
+  private synchronized void recreateIfDeleted() {
     if (closed || Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
     try {
-      listenAnew();
+      rebind();
       log.warn("The control socket {} was deleted. The daemon has re-created it.", path);
     } catch (IOException e) {
       if (!e.toString().equals(lastFailure)) {
@@ -266,17 +274,17 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private void listenAnew() throws IOException {
+  private void rebind() throws IOException {
     ServerSocketChannel old = server;
-    server = SocketFile.listen(role, path, mode, group);
+    server = ControlSocketFile.listen(role, path, mode, group);
     old.close();
     lastFailure = "";
   }
 
-  private void reap() {
+  private void closeStalledConnections() {
     int cut = 0;
     for (ControlConnection connection : open) {
-      if (connection.waitedLongerThan(requestPatience, patience)) {
+      if (connection.hasTimedOut(requestTimeout, stallTimeout)) {
         connection.close();
         cut++;
       }
@@ -286,8 +294,8 @@ public final class ControlSocket implements AutoCloseable {
           "Disconnected {} stalled clients from the control socket. Each had either sent no"
               + " complete request within {} s, or stopped reading its response for {} s.",
           cut,
-          requestPatience.toSeconds(),
-          patience.toSeconds());
+          requestTimeout.toSeconds(),
+          stallTimeout.toSeconds());
     }
   }
 

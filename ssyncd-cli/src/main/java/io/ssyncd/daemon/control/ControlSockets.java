@@ -20,10 +20,11 @@ import org.slf4j.LoggerFactory;
 public final class ControlSockets implements StatusPart, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ControlSockets.class);
 
-  private final Path place;
-  private final Requests requests;
-  private final ControlSocket first;
-  private final Map<Role, ControlSocket> others = new EnumMap<>(Role.class);
+  private final Path mainSocketPath;
+  private final ControlRequestDispatcher requests;
+  private final ControlSocket mainSocket;
+  private final Map<ControlAccessRole, ControlSocket> roleSockets =
+      new EnumMap<>(ControlAccessRole.class);
   private volatile Settings.Control control;
 
   /**
@@ -31,40 +32,40 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
    *
    * @throws IOException if a socket cannot be created
    */
-  public ControlSockets(Settings.Control control, Requests requests) throws IOException {
+  public ControlSockets(Settings.Control control, ControlRequestDispatcher requests)
+      throws IOException {
     this.control = control;
-    this.place = control.socket();
+    this.mainSocketPath = control.socket();
     this.requests = requests;
-    this.first = new ControlSocket(place, control.mode(), control.group(), requests);
+    this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      open(Role.VIEWERS, control.viewers());
-      open(Role.SECRETS, control.secrets());
+      open(ControlAccessRole.VIEWERS, control.viewers());
+      open(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void open(Role role, Optional<String> group) throws IOException {
+  private void open(ControlAccessRole role, Optional<String> group) throws IOException {
     if (group.isPresent()) {
-      others.put(role, new ControlSocket(role, place, group.get(), requests));
+      roleSockets.put(role, new ControlSocket(role, mainSocketPath, group.get(), requests));
     } else {
       try {
-        SocketFile.removeStale(role.socket(place));
+        ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
       } catch (IOException e) {
         log.warn(
             "{}",
-            e
-                .getMessage()); // A warning is enough, because the daemon does not use this socket
-                                // path.
+            e.getMessage()); // A warning is enough, because the daemon does not use this socket
+        // path.
       }
     }
   }
 
   /** Starts accepting connections on all sockets. */
   public void start() {
-    first.start();
-    others.values().forEach(ControlSocket::start);
+    mainSocket.start();
+    roleSockets.values().forEach(ControlSocket::start);
   }
 
   /**
@@ -72,23 +73,23 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
    *
    * @throws IOException if a socket cannot be updated; that socket keeps its previous settings
    */
-  public synchronized void exchange(Settings.Control next) throws IOException {
-    first.admit(next.mode(), next.group());
+  public synchronized void reconfigure(Settings.Control next) throws IOException {
+    mainSocket.updatePermissions(next.mode(), next.group());
     control = next;
-    exchange(Role.VIEWERS, next.viewers());
-    exchange(Role.SECRETS, next.secrets());
+    reconfigure(ControlAccessRole.VIEWERS, next.viewers());
+    reconfigure(ControlAccessRole.SECRETS, next.secrets());
   }
 
-  private void exchange(Role role, Optional<String> group) throws IOException {
-    ControlSocket socket = others.get(role);
+  private void reconfigure(ControlAccessRole role, Optional<String> group) throws IOException {
+    ControlSocket socket = roleSockets.get(role);
     if (socket != null && group.isPresent()) {
-      socket.admit(ControlSocket.GROUPS, group);
+      socket.updatePermissions(ControlSocket.GROUP_ACCESS_MODE, group);
     } else if (socket != null) {
-      others.remove(role);
+      roleSockets.remove(role);
       socket.close();
     } else if (group.isPresent()) {
-      ControlSocket added = new ControlSocket(role, place, group.get(), requests);
-      others.put(role, added);
+      ControlSocket added = new ControlSocket(role, mainSocketPath, group.get(), requests);
+      roleSockets.put(role, added);
       added.start();
     }
   }
@@ -105,7 +106,7 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
 
   @Override
   public synchronized void close() {
-    first.close();
-    others.values().forEach(ControlSocket::close);
+    mainSocket.close();
+    roleSockets.values().forEach(ControlSocket::close);
   }
 }

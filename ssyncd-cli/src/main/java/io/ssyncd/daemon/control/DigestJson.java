@@ -19,14 +19,14 @@ final class DigestJson {
   /**
    * Converts a digest report to JSON.
    *
-   * @param shown converts each digest to the text that the client may see
+   * @param digestFormatter converts each digest to the text that the client may see
    */
-  static ObjectNode of(DigestReport report, UnaryOperator<String> shown) {
+  static ObjectNode of(DigestReport report, UnaryOperator<String> digestFormatter) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);
     node.put("result", report.equal() ? "equal" : report.differs() ? "differs" : "incomplete");
     node.put("index", report.index());
-    node.put("digest", text(report.digest(), shown));
+    node.put("digest", formatDigest(report.digest(), digestFormatter));
     ArrayNode members = node.putArray("members");
     for (DigestReport.Member member : report.members()) {
       members
@@ -34,7 +34,7 @@ final class DigestJson {
           .put("name", member.name())
           .put("result", member.result().word())
           .put("index", member.index())
-          .put("digest", text(member.digest(), shown));
+          .put("digest", formatDigest(member.digest(), digestFormatter));
     }
     ArrayNode scopes = node.putArray("scopes");
     for (DigestReport.ScopeDigests scope : report.scopes()) {
@@ -49,24 +49,25 @@ final class DigestJson {
             .put("name", member.member())
             .put("result", member.result().word())
             .put("records", member.records())
-            .put("digest", text(member.digest(), shown));
+            .put("digest", formatDigest(member.digest(), digestFormatter));
       }
     }
     return node;
   }
 
-  private static @Nullable String text(@Nullable String digest, UnaryOperator<String> shown) {
-    return digest == null ? null : shown.apply(digest);
+  private static @Nullable String formatDigest(
+      @Nullable String digest, UnaryOperator<String> digestFormatter) {
+    return digest == null ? null : digestFormatter.apply(digest);
   }
 
   /**
    * Returns the exit code of {@code ssyncdctl digest}. If no digests differ but a member could not
    * be compared, the code means "try again".
    */
-  static int exit(DigestReport report) {
+  static int exitCode(DigestReport report) {
     if (report.differs()) {
-      return Exit.REFUSED;
+      return ExitCode.REFUSED;
     }
-    return report.equal() ? Exit.OK : Exit.TRY_AGAIN;
+    return report.equal() ? ExitCode.OK : ExitCode.TRY_AGAIN;
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control;
 
 /**
  * Thrown when a control socket client lacks permission for its request. The client exits with
- * {@link Exit#NO_PERMISSION}.
+ * {@link ExitCode#NO_PERMISSION}.
  */
 public final class NotPermittedException extends Exception {
   private static final long serialVersionUID = 1;

@@ -21,16 +21,16 @@ final class ReadinessJson {
     readiness
         .subjects()
         .forEach(
-            (subject, its) ->
+            (subject, subjectReadiness) ->
                 subjects
                     .addObject()
                     .put("subject", subject)
-                    .put("state", its.state().word())
-                    .put("impact", its.impact().word())
-                    .put("reason", its.describe())
-                    .put("backlog", its.backlog())
-                    .put("estimatedMs", its.estimate().toMillis())
-                    .put("deliberate", its.deliberate()));
+                    .put("state", subjectReadiness.state().word())
+                    .put("impact", subjectReadiness.impact().word())
+                    .put("reason", subjectReadiness.describe())
+                    .put("backlog", subjectReadiness.backlog())
+                    .put("estimatedMs", subjectReadiness.estimate().toMillis())
+                    .put("deliberate", subjectReadiness.deliberate()));
     return node;
   }
 }

@@ -18,12 +18,12 @@ public final class SocketProbe {
    *
    * @throws IOException if the check fails; the message names the path
    */
-  public static boolean isServed(Path path) throws IOException {
+  public static boolean hasListener(Path path) throws IOException {
     try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
       probe.configureBlocking(false);
       boolean unused = probe.connect(UnixDomainSocketAddress.of(path));
       return true;
-    } catch (ConnectException nobodyListens) {
+    } catch (ConnectException refused) {
       return false;
     } catch (IOException e) {
       throw new IOException(

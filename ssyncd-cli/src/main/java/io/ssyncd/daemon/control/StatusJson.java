@@ -36,9 +36,9 @@ final class StatusJson {
     node.put("digest", status.digest());
     ArrayNode members = node.putArray("members");
     status.members().forEach(member -> members.add(member(member)));
-    node.set("keepalived", address(status.address()));
+    node.set("keepalived", vipJson(status.address()));
     ObjectNode sessions = node.putObject("sessions");
-    kindsOfAll().forEach(sessions::putObject);
+    alwaysListedKinds().forEach(sessions::putObject);
     status
         .sessions()
         .forEach(
@@ -46,8 +46,8 @@ final class StatusJson {
     ArrayNode sinks = node.putArray("sinks");
     ArrayNode sources = node.putArray("sources");
     for (FeedStatus feed : status.feeds()) {
-      sinks.add(sink(feed));
-      sources.add(source(feed));
+      sinks.add(sinkJson(feed));
+      sources.add(sourceJson(feed));
     }
     ArrayNode queues = node.putArray("queues");
     for (NodeStatus.QueueStatus queue : status.queues()) {
@@ -58,7 +58,7 @@ final class StatusJson {
           .put("bound", queue.bound())
           .put("overflows", queue.overflows());
     }
-    node.set("warnings", WarningsJson.of(status.warnings()));
+    node.set("warnings", WarningsJson.encode(status.warnings()));
     ArrayNode awaited = node.putArray("awaited");
     status.awaited().forEach(awaited::add);
     return node;
@@ -68,7 +68,7 @@ final class StatusJson {
    * Returns the record kinds that the JSON output lists even when they have no records. Scripts
    * rely on these keys.
    */
-  static List<String> kindsOfAll() {
+  static List<String> alwaysListedKinds() {
     return Arrays.stream(Kind.values()).filter(Kind::isReadByAll).map(Kind::word).toList();
   }
 
@@ -77,13 +77,13 @@ final class StatusJson {
    * determine the code, because an unreachable, lagging or unready member raises a warning on every
    * member.
    */
-  static int exit(NodeStatus status) {
+  static int exitCode(NodeStatus status) {
     if (!status.quorum()) {
-      return Exit.NO_QUORUM;
+      return ExitCode.NO_QUORUM;
     }
     boolean warned =
-        status.warnings().stream().anyMatch(w -> WarningCatalogue.severityOf(w).degrades());
-    return warned ? Exit.DEGRADED : Exit.OK;
+        status.warnings().stream().anyMatch(w -> WarningCatalogue.severityOf(w).isUnhealthy());
+    return warned ? ExitCode.DEGRADED : ExitCode.OK;
   }
 
   /** Returns the output of {@code members -o json}, which is the member list of the status. */
@@ -114,7 +114,7 @@ final class StatusJson {
     return node;
   }
 
-  private static ObjectNode address(NodeStatus.AddressStatus address) {
+  private static ObjectNode vipJson(NodeStatus.AddressStatus address) {
     ObjectNode node = JSON.objectNode();
     node.put("track", address.track());
     node.put("trackWhy", address.trackWhy());
@@ -125,7 +125,7 @@ final class StatusJson {
     return node;
   }
 
-  private static ObjectNode sink(FeedStatus feed) {
+  private static ObjectNode sinkJson(FeedStatus feed) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", feed.feed().kind().word());
     node.put("scope", feed.feed().name());
@@ -137,11 +137,11 @@ final class StatusJson {
     node.put("writes", sink.writes());
     node.put("failures", sink.failures());
     ArrayNode reports = node.putArray("lastReport");
-    sink.lastReports().forEach(report -> reports.add(WriteJson.scope(report)));
+    sink.lastReports().forEach(report -> reports.add(WriteJson.scopeJson(report)));
     return node;
   }
 
-  private static ObjectNode source(FeedStatus feed) {
+  private static ObjectNode sourceJson(FeedStatus feed) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", feed.feed().kind().word());
     node.put("scope", feed.feed().name());

@@ -25,7 +25,7 @@ final class WriteJson {
     node.put("epoch", report.epoch());
     node.put("durationMs", report.durationMs());
     ArrayNode scopes = node.putArray("scopes");
-    report.scopes().forEach(scope -> scopes.add(scope(scope)));
+    report.scopes().forEach(scope -> scopes.add(scopeJson(scope)));
     ArrayNode errors = node.putArray("errors");
     report.errors().forEach(errors::add);
     ObjectNode errorsByKind = node.putObject("errorsByKind");
@@ -36,15 +36,15 @@ final class WriteJson {
   }
 
   /** Returns the exit code of the {@code write} command. */
-  static int exit(WriteReport report) {
+  static int exitCode(WriteReport report) {
     return switch (report.result()) {
-      case OK -> Exit.OK;
-      case PARTIAL, REFUSED -> Exit.REFUSED;
-      case NOT_WHILE_INGESTING, UNAVAILABLE -> Exit.TRY_AGAIN;
+      case OK -> ExitCode.OK;
+      case PARTIAL, REFUSED -> ExitCode.REFUSED;
+      case NOT_WHILE_INGESTING, UNAVAILABLE -> ExitCode.TRY_AGAIN;
     };
   }
 
-  static ObjectNode scope(ScopeReport report) {
+  static ObjectNode scopeJson(ScopeReport report) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", report.scope().kind().word());
     node.put("scope", report.scope().name());

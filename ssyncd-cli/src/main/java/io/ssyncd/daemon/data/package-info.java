@@ -1,6 +1,6 @@
 /**
  * Exposes datasets to operators through control commands, metrics and a section of the status.
- * Start with {@link DataPart}.
+ * Start with {@link DatasetServicePart}.
  */
 @NullMarked
 package io.ssyncd.daemon.data;

@@ -8,15 +8,15 @@ import java.util.List;
  * is very large, the whole region is shown as replaced, which bounds time and memory.
  */
 final class LineDiff {
-  private static final int AROUND = 3;
-  private static final int MOST_CELLS = 1_000_000;
+  private static final int CONTEXT_LINES = 3;
+  private static final int MAX_LCS_CELLS = 1_000_000;
 
   private final List<String> before;
   private final List<String> after;
   private final List<String> lines = new ArrayList<>();
 
   /** For each element of {@link #lines}, whether the line is the same in both texts. */
-  private final List<Boolean> same = new ArrayList<>();
+  private final List<Boolean> unchanged = new ArrayList<>();
 
   private LineDiff(List<String> before, List<String> after) {
     this.before = before;
@@ -25,7 +25,7 @@ final class LineDiff {
 
   /** Returns the lines of the diff, or an empty list if the texts are equal. */
   static List<String> of(String before, String after) {
-    LineDiff diff = new LineDiff(lines(before), lines(after));
+    LineDiff diff = new LineDiff(splitLines(before), splitLines(after));
     diff.compare();
     return diff.hunks();
   }
@@ -34,7 +34,7 @@ final class LineDiff {
    * Splits the text into lines. A last line without a newline is marked, so that it differs from
    * the same line with a newline.
    */
-  private static List<String> lines(String text) {
+  private static List<String> splitLines(String text) {
     List<String> lines = new ArrayList<>(text.lines().toList());
     if (!text.isEmpty() && !text.endsWith("\n")) {
       lines.set(lines.size() - 1, lines.get(lines.size() - 1) + " (no newline at the end)");
@@ -54,7 +54,7 @@ final class LineDiff {
       tail++;
     }
     before.subList(0, head).forEach(line -> add(' ', line));
-    middle(before.subList(head, before.size() - tail), after.subList(head, after.size() - tail));
+    diffByLcs(before.subList(head, before.size() - tail), after.subList(head, after.size() - tail));
     before.subList(before.size() - tail, before.size()).forEach(line -> add(' ', line));
   }
 
@@ -62,11 +62,11 @@ final class LineDiff {
    * Compares the lines between the common prefix and the common suffix, using their longest common
    * subsequence.
    */
-  private void middle(List<String> old, List<String> now) {
+  private void diffByLcs(List<String> old, List<String> now) {
     int i = 0;
     int k = 0;
-    if ((long) (old.size() + 1) * (now.size() + 1) <= MOST_CELLS) {
-      int[][] common = common(old, now);
+    if ((long) (old.size() + 1) * (now.size() + 1) <= MAX_LCS_CELLS) {
+      int[][] common = lcsLengths(old, now);
       while (i < old.size() && k < now.size()) {
         if (old.get(i).equals(now.get(k))) {
           add(' ', old.get(i++));
@@ -86,7 +86,7 @@ final class LineDiff {
    * Returns a table whose cell [i][k] is the length of the longest common subsequence of the
    * suffixes that start at i and k.
    */
-  private static int[][] common(List<String> old, List<String> now) {
+  private static int[][] lcsLengths(List<String> old, List<String> now) {
     int[][] common = new int[old.size() + 1][now.size() + 1];
     for (int i = old.size() - 1; i >= 0; i--) {
       for (int k = now.size() - 1; k >= 0; k--) {
@@ -101,7 +101,7 @@ final class LineDiff {
 
   private void add(char sign, String line) {
     lines.add(sign + line);
-    same.add(sign == ' ');
+    unchanged.add(sign == ' ');
   }
 
   /**
@@ -111,8 +111,10 @@ final class LineDiff {
   private List<String> hunks() {
     boolean[] shown = new boolean[lines.size()];
     for (int i = 0; i < lines.size(); i++) {
-      if (!same.get(i)) {
-        for (int k = Math.max(0, i - AROUND); k <= Math.min(lines.size() - 1, i + AROUND); k++) {
+      if (!unchanged.get(i)) {
+        for (int k = Math.max(0, i - CONTEXT_LINES);
+            k <= Math.min(lines.size() - 1, i + CONTEXT_LINES);
+            k++) {
           shown[k] = true;
         }
       }

@@ -24,7 +24,7 @@ final class TreeDiff {
     }
 
     /** Returns {@code added}, {@code removed} or {@code changed}. */
-    String word() {
+    String changeType() {
       return before == null ? "added" : after == null ? "removed" : "changed";
     }
 
@@ -32,20 +32,20 @@ final class TreeDiff {
      * Returns the names of the attributes that differ. The list is empty if the path was added or
      * removed.
      */
-    List<String> what() {
+    List<String> changedAttributes() {
       List<String> what = new ArrayList<>();
       if (before != null && after != null) {
-        add(what, "type", before.type(), after.type());
-        add(what, "content", before.hash(), after.hash());
-        add(what, "target", before.target(), after.target());
-        add(what, "mode", before.mode(), after.mode());
-        add(what, "owner", before.owner(), after.owner());
-        add(what, "group", before.group(), after.group());
+        addIfDifferent(what, "type", before.type(), after.type());
+        addIfDifferent(what, "content", before.hash(), after.hash());
+        addIfDifferent(what, "target", before.target(), after.target());
+        addIfDifferent(what, "mode", before.mode(), after.mode());
+        addIfDifferent(what, "owner", before.owner(), after.owner());
+        addIfDifferent(what, "group", before.group(), after.group());
       }
       return what;
     }
 
-    private static void add(
+    private static void addIfDifferent(
         List<String> to, String name, @Nullable Object before, @Nullable Object after) {
       if (!Objects.equals(before, after)) {
         to.add(name);
@@ -74,6 +74,6 @@ final class TreeDiff {
     if (one == null || other == null) {
       return one != null || other != null;
     }
-    return !new Change(one, other).what().isEmpty();
+    return !new Change(one, other).changedAttributes().isEmpty();
   }
 }

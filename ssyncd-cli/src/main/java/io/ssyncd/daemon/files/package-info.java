@@ -1,6 +1,6 @@
 /**
  * Exposes file sets to operators through control commands, metrics and a section of the status.
- * Start with {@link FilesPart}.
+ * Start with {@link FileSetServicePart}.
  */
 @NullMarked
 package io.ssyncd.daemon.files;

@@ -36,7 +36,7 @@ public enum HookEvent {
   DATA_LIVE;
 
   /** Returns the constant's name in lower case with hyphens, such as {@code quorum-lost}. */
-  public String word() {
+  public String configKey() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 

@@ -1,5 +1,5 @@
 /**
- * Runs the operator's hook programs when the node's state changes. Start with {@link Hooks}.
+ * Runs the operator's hook programs when the node's state changes. Start with {@link HookRunner}.
  *
  * <p>The launcher script chooses how the JVM starts hooks and other programs:
  *

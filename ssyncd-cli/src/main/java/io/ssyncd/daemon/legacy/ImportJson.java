@@ -2,7 +2,7 @@ package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.source.pair.DumpEnd;
 import io.ssyncd.source.pair.ImportReport;
 import java.util.Locale;
@@ -17,11 +17,11 @@ final class ImportJson {
    * Returns a failure code if any record was rejected or did not fit into the replicated state, so
    * that the operator notices.
    */
-  static int exit(ImportReport report) {
+  static int exitCode(ImportReport report) {
     boolean refused =
         report.tableFull() > 0
             || report.counts().values().stream().anyMatch(counts -> !counts.refused().isEmpty());
-    return refused ? Exit.REFUSED : Exit.OK;
+    return refused ? ExitCode.REFUSED : ExitCode.OK;
   }
 
   static ObjectNode of(ImportReport report) {

@@ -30,12 +30,12 @@ public final class LegacyCollector implements MultiCollector {
   @Override
   public MetricSnapshots collect() {
     MetricSnapshots.Builder all = MetricSnapshots.builder();
-    imports.get().ifPresent(report -> imported(report, all));
-    backups.get().ifPresent(figures -> served(figures, all));
+    imports.get().ifPresent(report -> addImportMetrics(report, all));
+    backups.get().ifPresent(stats -> addBackupMetrics(stats, all));
     return all.build();
   }
 
-  private static void imported(ImportReport report, MetricSnapshots.Builder to) {
+  private static void addImportMetrics(ImportReport report, MetricSnapshots.Builder to) {
     CounterSnapshot.Builder frames =
         CounterSnapshot.builder()
             .name("ssyncd_import_frames")
@@ -44,7 +44,7 @@ public final class LegacyCollector implements MultiCollector {
         .counts()
         .forEach(
             (kind, counts) ->
-                byOutcome(counts)
+                countsByOutcome(counts)
                     .forEach((outcome, count) -> frames.dataPoint(point(kind, outcome, count))));
     to.metricSnapshot(frames.build());
     to.metricSnapshot(
@@ -54,35 +54,35 @@ public final class LegacyCollector implements MultiCollector {
             report.connected() ? 1 : 0));
   }
 
-  private static void served(BackupFigures figures, MetricSnapshots.Builder to) {
+  private static void addBackupMetrics(BackupFigures stats, MetricSnapshots.Builder to) {
     to.metricSnapshot(
         counter("ssyncd_old_backup_frames", "Messages sent to legacy backups.")
-            .dataPoint(CounterDataPointSnapshot.builder().value(figures.frames()).build())
+            .dataPoint(CounterDataPointSnapshot.builder().value(stats.frames()).build())
             .build());
     to.metricSnapshot(
-        byReason(
+        counterByReason(
             "ssyncd_old_backup_not_sent",
             "Changes not sent to legacy (C++ ssyncd) backups because their protocol cannot"
                 + " represent them, by reason.",
-            figures.notSent()));
+            stats.notSent()));
     to.metricSnapshot(
-        byReason(
+        counterByReason(
             "ssyncd_old_backup_dropped",
             "Connections from legacy backups that were closed or refused, by reason.",
-            figures.dropped()));
+            stats.dropped()));
     to.metricSnapshot(
-        gauge("ssyncd_old_backups", "Number of connected legacy backups.", figures.connected()));
+        gauge("ssyncd_old_backups", "Number of connected legacy backups.", stats.connected()));
     to.metricSnapshot(
         gauge(
             "ssyncd_old_backup_waiting",
             "Number of changes waiting to be sent to the legacy (C++ ssyncd) backup that is"
                 + " furthest behind.",
-            figures.waiting()));
+            stats.waiting()));
     to.metricSnapshot(
         gauge(
             "ssyncd_old_backup_waiting_bound",
             "Capacity of the queue of changes for each legacy backup.",
-            figures.bound()));
+            stats.bound()));
   }
 
   private static CounterSnapshot.Builder counter(String name, String help) {
@@ -97,7 +97,8 @@ public final class LegacyCollector implements MultiCollector {
         .build();
   }
 
-  private static CounterSnapshot byReason(String name, String help, Map<String, Long> counts) {
+  private static CounterSnapshot counterByReason(
+      String name, String help, Map<String, Long> counts) {
     CounterSnapshot.Builder counter = counter(name, help);
     counts.forEach(
         (reason, count) ->
@@ -109,7 +110,7 @@ public final class LegacyCollector implements MultiCollector {
     return counter.build();
   }
 
-  private static Map<String, Long> byOutcome(ImportReport.Counts counts) {
+  private static Map<String, Long> countsByOutcome(ImportReport.Counts counts) {
     Map<String, Long> by = new TreeMap<>();
     by.put("added", counts.added());
     by.put("updated", counts.updated());

@@ -3,22 +3,22 @@ package io.ssyncd.daemon.metrics;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
-import io.ssyncd.daemon.hooks.Hooks;
-import io.ssyncd.daemon.metrics.Metrics.Point;
+import io.ssyncd.daemon.hooks.HookRunner;
+import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
 import java.util.Map;
 import java.util.function.Supplier;
 
 /** Exports the number of hook runs, by event and result. */
 public final class HooksCollector implements MultiCollector {
-  private final Supplier<? extends Map<Hooks.Count, Long>> counts;
+  private final Supplier<? extends Map<HookRunner.CounterKey, Long>> counts;
 
-  public HooksCollector(Supplier<? extends Map<Hooks.Count, Long>> counts) {
+  public HooksCollector(Supplier<? extends Map<HookRunner.CounterKey, Long>> counts) {
     this.counts = counts;
   }
 
   @Override
   public MetricSnapshots collect() {
-    return new Metrics()
+    return new MetricsBuilder()
         .counter(
             "ssyncd_hook_runs",
             "Hook runs by result: ok, failed, timeout, not-started or skipped.",

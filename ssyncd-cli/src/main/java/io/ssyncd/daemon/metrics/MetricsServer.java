@@ -26,9 +26,9 @@ public final class MetricsServer implements AutoCloseable {
    * Two threads more than the status page may use, so that stalled browsers cannot block Prometheus
    * scrapes.
    */
-  private static final int THREADS = StatusPage.MOST_AT_ONCE + 2;
+  private static final int THREADS = StatusPage.MAX_CONCURRENT_REQUESTS + 2;
 
-  private static final int MOST_WAITING = 100;
+  private static final int MAX_QUEUED_REQUESTS = 100;
 
   private final HTTPServer server;
   private final StatusPage page;
@@ -41,7 +41,7 @@ public final class MetricsServer implements AutoCloseable {
    * @param status supplies the node's status
    * @param counts supplies the Raft log's event counters, by name
    * @param files supplies the Raft log's disk usage
-   * @param more additional collectors
+   * @param extraCollectors additional collectors
    * @throws IOException if the port is in use, or the address is not local or cannot be resolved
    */
   public MetricsServer(
@@ -50,7 +50,7 @@ public final class MetricsServer implements AutoCloseable {
       Supplier<NodeStatus> status,
       Supplier<Map<String, Long>> counts,
       Supplier<LogFigures> files,
-      MultiCollector... more)
+      MultiCollector... extraCollectors)
       throws IOException {
     if (listen.isUnresolved()) {
       // An unresolved address is null, which would make the HTTP server listen on all interfaces.
@@ -58,9 +58,9 @@ public final class MetricsServer implements AutoCloseable {
     }
     PrometheusRegistry registry = new PrometheusRegistry();
     registry.register(new StatusCollector(status));
-    registry.register(new LogCollector(counts));
-    registry.register(new FilesCollector(files));
-    for (MultiCollector each : more) {
+    registry.register(new RaftEventCollector(counts));
+    registry.register(new RaftStorageCollector(files));
+    for (MultiCollector each : extraCollectors) {
       registry.register(each);
     }
     this.server =
@@ -69,20 +69,20 @@ public final class MetricsServer implements AutoCloseable {
             .port(listen.getPort())
             .registry(registry)
             .defaultHandler(page)
-            .executorService(threads())
+            .executorService(createExecutor())
             .buildAndStart();
     this.page = page;
-    page.begin();
+    page.startSampling();
   }
 
-  private static ExecutorService threads() {
+  private static ExecutorService createExecutor() {
     ThreadPoolExecutor threads =
         new ThreadPoolExecutor(
             THREADS,
             THREADS,
             1,
             TimeUnit.MINUTES,
-            new ArrayBlockingQueue<>(MOST_WAITING),
+            new ArrayBlockingQueue<>(MAX_QUEUED_REQUESTS),
             Threads.daemonFactory("metrics"));
     threads.allowCoreThreadTimeOut(true);
     return threads;

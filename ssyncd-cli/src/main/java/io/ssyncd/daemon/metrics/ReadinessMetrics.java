@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.metrics;
 
 import io.prometheus.metrics.model.snapshots.Labels;
-import io.ssyncd.daemon.metrics.Metrics.Point;
+import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
@@ -13,7 +13,7 @@ final class ReadinessMetrics {
 
   private ReadinessMetrics() {}
 
-  static void add(NodeStatus status, Metrics all) {
+  static void add(NodeStatus status, MetricsBuilder all) {
     List<Point> members = new ArrayList<>();
     List<Point> subjects = new ArrayList<>();
     List<Point> backlogs = new ArrayList<>();

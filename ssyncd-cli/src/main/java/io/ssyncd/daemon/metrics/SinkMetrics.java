@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.metrics;
 
 import io.prometheus.metrics.model.snapshots.Labels;
-import io.ssyncd.daemon.metrics.Metrics.Point;
+import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.FeedStatus;
 import io.ssyncd.node.ScopeReport;
@@ -15,7 +15,7 @@ final class SinkMetrics {
 
   private SinkMetrics() {}
 
-  static void add(NodeStatus now, Metrics all) {
+  static void add(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_sink_state",
         "Status of this member's writes of replicated records to Pound or the kernel. The series"
@@ -28,7 +28,7 @@ final class SinkMetrics {
                             state ->
                                 new Point(
                                     feed.sink().state().equals(state) ? 1 : 0,
-                                    Metrics.labels(feed.feed()).add("state", state)))));
+                                    MetricsBuilder.labels(feed.feed()).add("state", state)))));
     all.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",
         "Unix time at which ssyncd_sink_state last changed.",
@@ -37,16 +37,16 @@ final class SinkMetrics {
     all.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
         "Unix time of the last write to Pound or the kernel.",
-        now.feeds().stream().flatMap(SinkMetrics::lastWrite));
+        now.feeds().stream().flatMap(SinkMetrics::lastWriteTimePoint));
     all.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
-        now.feeds().stream().flatMap(SinkMetrics::records));
+        now.feeds().stream().flatMap(SinkMetrics::recordCountPoints));
     all.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
             + " records is harmless.",
-        now.feeds().stream().flatMap(SinkMetrics::reasons));
+        now.feeds().stream().flatMap(SinkMetrics::skipReasonPoints));
     all.counter(
         "ssyncd_sink_writes",
         "Completed writes to Pound or the kernel.",
@@ -57,25 +57,25 @@ final class SinkMetrics {
         now.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 
-  private static Stream<Point> lastWrite(FeedStatus feed) {
+  private static Stream<Point> lastWriteTimePoint(FeedStatus feed) {
     return Stream.ofNullable(feed.sink().lastWrite())
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }
 
-  private static Stream<Point> records(FeedStatus feed) {
+  private static Stream<Point> recordCountPoints(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
                 Stream.of(
-                    new Point(report.applied(), scope(report).add("result", "applied")),
-                    new Point(report.unchanged(), scope(report).add("result", "unchanged")),
-                    new Point(report.removed(), scope(report).add("result", "removed")),
-                    new Point(report.refused(), scope(report).add("result", "refused")),
-                    new Point(report.mismatched(), scope(report).add("result", "mismatched")),
-                    new Point(report.extra(), scope(report).add("result", "extra"))));
+                    new Point(report.applied(), scopeLabels(report).add("result", "applied")),
+                    new Point(report.unchanged(), scopeLabels(report).add("result", "unchanged")),
+                    new Point(report.removed(), scopeLabels(report).add("result", "removed")),
+                    new Point(report.refused(), scopeLabels(report).add("result", "refused")),
+                    new Point(report.mismatched(), scopeLabels(report).add("result", "mismatched")),
+                    new Point(report.extra(), scopeLabels(report).add("result", "extra"))));
   }
 
-  private static Stream<Point> reasons(FeedStatus feed) {
+  private static Stream<Point> skipReasonPoints(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
@@ -84,10 +84,10 @@ final class SinkMetrics {
                         reason ->
                             new Point(
                                 reason.getValue(),
-                                scope(report).add("reason", reason.getKey().word()))));
+                                scopeLabels(report).add("reason", reason.getKey().word()))));
   }
 
-  private static Labels scope(ScopeReport report) {
+  private static Labels scopeLabels(ScopeReport report) {
     return Labels.of("kind", report.scope().kind().word(), "scope", report.scope().name());
   }
 }

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.metrics;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
-import io.ssyncd.daemon.metrics.Metrics.Point;
+import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
@@ -29,7 +29,7 @@ final class StatusCollector implements MultiCollector {
   @Override
   public MetricSnapshots collect() {
     NodeStatus now = status.get();
-    Metrics all = new Metrics();
+    MetricsBuilder all = new MetricsBuilder();
     all.gauge(
         "ssyncd_state",
         "This member's state on the way from follower to serving leader. The series for the current"
@@ -40,7 +40,7 @@ final class StatusCollector implements MultiCollector {
         "ssyncd_state_since_timestamp_seconds",
         "Unix time at which this member entered the state that ssyncd_state reports.",
         now.stateSince().toEpochMilli() / 1e3);
-    all.gauge("ssyncd_leader", "1 if this member is the leader.", is(now.role(), "leader"));
+    all.gauge("ssyncd_leader", "1 if this member is the leader.", oneIfEqual(now.role(), "leader"));
     all.gauge(
         "ssyncd_quorum",
         "1 if a quorum is reachable and log entries are being committed.",
@@ -100,14 +100,14 @@ final class StatusCollector implements MultiCollector {
             .entrySet()
             .stream()
             .map(e -> new Point(e.getValue(), e.getKey())));
-    address(now.address(), all);
-    members(now, all);
+    addVipMetrics(now.address(), all);
+    addMemberMetrics(now, all);
     ReadinessMetrics.add(now, all);
-    feeds(now, all);
-    adopted(now, all);
-    FigureMetrics.add(now.feeds(), all);
+    addFeedMetrics(now, all);
+    addNotAdoptedMetric(now, all);
+    EndpointSpecificMetrics.add(now.feeds(), all);
     SinkMetrics.add(now, all);
-    queues(now, all);
+    addQueueMetrics(now, all);
     return all.build();
   }
 
@@ -115,18 +115,18 @@ final class StatusCollector implements MultiCollector {
     return Labels.of(
         "code", warning.code(),
         "severity", WarningCatalogue.severityOf(warning).word(),
-        "member", Objects.requireNonNullElse(WarningField.MEMBER.of(warning), ""),
-        "subject", Objects.requireNonNullElse(WarningField.SUBJECT.of(warning), ""));
+        "member", Objects.requireNonNullElse(WarningField.MEMBER.valueIn(warning), ""),
+        "subject", Objects.requireNonNullElse(WarningField.SUBJECT.valueIn(warning), ""));
   }
 
-  private static void address(NodeStatus.AddressStatus now, Metrics all) {
+  private static void addVipMetrics(NodeStatus.AddressStatus now, MetricsBuilder all) {
     if (now.track() != null) {
       all.gauge(
           "ssyncd_track",
           "Value that this member wrote to keepalived's track file.",
-          number(now.track()));
+          valueOrNaN(now.track()));
     }
-    all.gauge("ssyncd_vip_here", "1 if this host holds the VIP.", is(now.vip(), "here"));
+    all.gauge("ssyncd_vip_here", "1 if this host holds the VIP.", oneIfEqual(now.vip(), "here"));
     all.counter(
         "ssyncd_vip_moves",
         "Times that this host gained or lost the VIP.",
@@ -139,7 +139,7 @@ final class StatusCollector implements MultiCollector {
             new Point(now.malformed(), Labels.of("understood", "no"))));
   }
 
-  private static void members(NodeStatus now, Metrics all) {
+  private static void addMemberMetrics(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_member_reachable",
         "1 if the member is reachable.",
@@ -150,22 +150,25 @@ final class StatusCollector implements MultiCollector {
         "Raft log entries by which the member lags behind.",
         now.members().stream()
             .filter(m -> m.lagEntries() != null)
-            .map(m -> new Point(number(m.lagEntries()), Labels.of("member", m.name()))));
+            .map(m -> new Point(valueOrNaN(m.lagEntries()), Labels.of("member", m.name()))));
     all.gauge(
         "ssyncd_member_clock_offset_seconds",
         "Estimated offset of the member's clock from this host's clock; positive if it is ahead.",
         now.members().stream()
             .filter(m -> m.clockOffsetMs() != null)
-            .map(m -> new Point(number(m.clockOffsetMs()) / 1e3, Labels.of("member", m.name()))));
+            .map(
+                m ->
+                    new Point(valueOrNaN(m.clockOffsetMs()) / 1e3, Labels.of("member", m.name()))));
     all.gauge(
         "ssyncd_member_clock_error_seconds",
         "Maximum error of the estimated offset between the member's clock and this host's clock.",
         now.members().stream()
             .filter(m -> m.clockErrorMs() != null)
-            .map(m -> new Point(number(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
+            .map(
+                m -> new Point(valueOrNaN(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
   }
 
-  private static void feeds(NodeStatus now, Metrics all) {
+  private static void addFeedMetrics(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_feed_connected",
         "1 if this member can reach the local Pound process, xt_recent tables or nftables maps.",
@@ -185,7 +188,7 @@ final class StatusCollector implements MultiCollector {
         now.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
-  private static void adopted(NodeStatus now, Metrics all) {
+  private static void addNotAdoptedMetric(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_feed_not_adopted",
         "Records that were already in Pound or the kernel when this member became leader, and that"
@@ -193,7 +196,7 @@ final class StatusCollector implements MultiCollector {
         now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 
-  private static void queues(NodeStatus now, Metrics all) {
+  private static void addQueueMetrics(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_queue_depth",
         "Number of items in each of the daemon's internal queues.",
@@ -208,11 +211,11 @@ final class StatusCollector implements MultiCollector {
         now.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
   }
 
-  private static double number(@org.jspecify.annotations.Nullable Number number) {
+  private static double valueOrNaN(@org.jspecify.annotations.Nullable Number number) {
     return number == null ? Double.NaN : number.doubleValue();
   }
 
-  private static double is(String value, String wanted) {
+  private static double oneIfEqual(String value, String wanted) {
     return value.equals(wanted) ? 1 : 0;
   }
 }

@@ -28,53 +28,55 @@ import org.slf4j.LoggerFactory;
  */
 public final class StatusPage implements HttpHandler, AutoCloseable {
   /** Requests above this limit receive HTTP 503, and the browser retries. */
-  public static final int MOST_AT_ONCE = 8;
+  public static final int MAX_CONCURRENT_REQUESTS = 8;
 
   private static final Logger log = LoggerFactory.getLogger(StatusPage.class);
-  private static final Duration LIVE = Duration.ofSeconds(1);
+  private static final Duration CACHE_TTL = Duration.ofSeconds(1);
   private static final Duration HOUR_STEP = Duration.ofSeconds(20);
   private static final Duration DAY_STEP = Duration.ofMinutes(8);
 
-  private final long begunNanos = System.nanoTime();
-  private final Supplier<Map<List<String>, Long>> figures;
-  private final OwnHost own;
-  private final PageText page = PageText.load();
-  private final History hour = new History(HOUR_STEP);
-  private final History day = new History(DAY_STEP);
-  private final Map<String, Shared> documents;
-  private final Semaphore places = new Semaphore(MOST_AT_ONCE);
-  private final ScheduledExecutorService clock =
+  private final long startNanos = System.nanoTime();
+  private final Supplier<Map<List<String>, Long>> sampleSource;
+  private final HostHeaderCheck hostCheck;
+  private final StatusPageHtml page = StatusPageHtml.load();
+  private final TimeSeriesHistory hour = new TimeSeriesHistory(HOUR_STEP);
+  private final TimeSeriesHistory day = new TimeSeriesHistory(DAY_STEP);
+  private final Map<String, CachedJsonDocument> documents;
+  private final Semaphore requestPermits = new Semaphore(MAX_CONCURRENT_REQUESTS);
+  private final ScheduledExecutorService sampler =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("status-page"));
 
   /**
-   * Creates a page whose charts stay empty until {@link #begin} is called.
+   * Creates a page whose charts stay empty until {@link #startSampling} is called.
    *
    * @param host the configured listen host name or address
    * @param now supplies the current cluster status
-   * @param figures supplies the values to chart
+   * @param sampleSource supplies the values to chart
    */
   public StatusPage(
-      String host, Supplier<ObjectNode> now, Supplier<Map<List<String>, Long>> figures) {
-    this.own = new OwnHost(host);
-    this.figures = figures;
+      String host, Supplier<ObjectNode> now, Supplier<Map<List<String>, Long>> sampleSource) {
+    this.hostCheck = new HostHeaderCheck(host);
+    this.sampleSource = sampleSource;
     this.documents =
         Map.of(
-            "status.json", new Shared(() -> now.get().put("page", page.edition()), LIVE),
-            "hour.json", new Shared(hour::json, LIVE),
-            "day.json", new Shared(day::json, LIVE));
+            "status.json",
+                new CachedJsonDocument(() -> now.get().put("page", page.contentHash()), CACHE_TTL),
+            "hour.json", new CachedJsonDocument(hour::toJson, CACHE_TTL),
+            "day.json", new CachedJsonDocument(day::toJson, CACHE_TTL));
   }
 
   /** Starts the periodic sampling of values for the charts. */
-  public void begin() {
+  public void startSampling() {
     ScheduledFuture<?> unused =
-        clock.scheduleAtFixedRate(this::look, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
+        sampler.scheduleAtFixedRate(
+            this::takeSample, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** Records one sample for the charts. A failure is logged and leaves a gap. */
-  void look() {
+  void takeSample() {
     try {
-      Map<List<String>, Long> now = figures.get();
-      long sinceMs = (System.nanoTime() - begunNanos) / 1_000_000;
+      Map<List<String>, Long> now = sampleSource.get();
+      long sinceMs = (System.nanoTime() - startNanos) / 1_000_000;
       hour.add(sinceMs, Instant.now(), now);
       day.add(sinceMs, Instant.now(), now);
     } catch (RuntimeException e) {
@@ -86,50 +88,51 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
   @Override
   public void handle(HttpExchange exchange) throws IOException {
     try (exchange) {
-      if (!places.tryAcquire()) {
+      if (!requestPermits.tryAcquire()) {
         exchange.getResponseHeaders().set("Retry-After", "2");
-        answer(
+        respond(
             exchange,
             HttpURLConnection.HTTP_UNAVAILABLE,
-            text("The status page is handling too many requests at once"));
+            plainTextBody("The status page is handling too many requests at once"));
         return;
       }
       try {
-        answer(exchange);
+        respond(exchange);
       } finally {
-        places.release();
+        requestPermits.release();
       }
     }
   }
 
-  private void answer(HttpExchange exchange) throws IOException {
+  private void respond(HttpExchange exchange) throws IOException {
     String path = exchange.getRequestURI().getPath();
-    Shared document = documents.get(path.substring(path.lastIndexOf('/') + 1));
+    CachedJsonDocument document = documents.get(path.substring(path.lastIndexOf('/') + 1));
     if (document == null) {
-      exchange.getResponseHeaders().set("Content-Security-Policy", page.policy());
-      answer(exchange, HttpURLConnection.HTTP_OK, page.body());
-    } else if (own.isMeant(exchange.getRequestHeaders().getFirst("Host"))) {
-      answer(exchange, HttpURLConnection.HTTP_OK, document.get());
+      exchange.getResponseHeaders().set("Content-Security-Policy", page.contentSecurityPolicy());
+      respond(exchange, HttpURLConnection.HTTP_OK, page.body());
+    } else if (hostCheck.isAllowed(exchange.getRequestHeaders().getFirst("Host"))) {
+      respond(exchange, HttpURLConnection.HTTP_OK, document.get());
     } else {
       InetSocketAddress here = exchange.getLocalAddress();
-      answer(
+      respond(
           exchange,
           HttpURLConnection.HTTP_FORBIDDEN,
-          text(
+          plainTextBody(
               "The host in the status page's URL must be an IP address, a name without a dot, or"
                   + " the host from metrics.listen. Open http://"
-                  + literal(here)
+                  + formatAddress(here)
                   + "/ instead"));
     }
   }
 
-  private static void answer(HttpExchange exchange, int code, Body body) throws IOException {
-    String packs = exchange.getRequestHeaders().getFirst("Accept-Encoding");
-    boolean packed = packs != null && packs.contains("gzip");
-    byte[] bytes = packed ? body.packed() : body.plain();
+  private static void respond(HttpExchange exchange, int code, HttpResponseBody body)
+      throws IOException {
+    String acceptEncoding = exchange.getRequestHeaders().getFirst("Accept-Encoding");
+    boolean useGzip = acceptEncoding != null && acceptEncoding.contains("gzip");
+    byte[] bytes = useGzip ? body.gzipped() : body.plain();
     Headers headers = exchange.getResponseHeaders();
     headers.set("Content-Type", body.type());
-    if (packed) {
+    if (useGzip) {
       headers.set("Content-Encoding", "gzip");
     }
     headers.set("Cache-Control", "no-store");
@@ -145,17 +148,17 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     }
   }
 
-  private static Body text(String text) {
-    return Body.of("text/plain", text);
+  private static HttpResponseBody plainTextBody(String text) {
+    return HttpResponseBody.of("text/plain", text);
   }
 
-  private static String literal(InetSocketAddress here) {
+  private static String formatAddress(InetSocketAddress here) {
     String address = here.getAddress().getHostAddress();
     return (address.contains(":") ? "[" + address + "]" : address) + ":" + here.getPort();
   }
 
   @Override
   public void close() {
-    clock.shutdownNow();
+    sampler.shutdownNow();
   }
 }

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 
 /** Looks up this host's name and the local address that routes to another host. */
 final class HostNetwork {
-  private static final Path NAME = Path.of("/proc/sys/kernel/hostname");
+  private static final Path HOSTNAME_FILE = Path.of("/proc/sys/kernel/hostname");
   private static final int ANY_PORT = 9;
 
   private HostNetwork() {}
@@ -21,7 +21,7 @@ final class HostNetwork {
    *
    * @throws IOException if there is currently no route
    */
-  static InetAddress towards(InetAddress other) throws IOException {
+  static InetAddress sourceAddressFor(InetAddress other) throws IOException {
     try (DatagramSocket probe = new DatagramSocket()) {
       probe.connect(new InetSocketAddress(other, ANY_PORT));
       InetAddress mine = probe.getLocalAddress();
@@ -38,15 +38,15 @@ final class HostNetwork {
    * Returns whether the address is a loopback address or is currently assigned to a local
    * interface.
    */
-  static boolean isHere(InetAddress address) throws IOException {
+  static boolean isLocalAddress(InetAddress address) throws IOException {
     return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
   }
 
   /** Returns the host name without its domain, converted into a valid member name. */
-  static String name() {
+  static String defaultMemberName() {
     String name;
     try {
-      name = Files.readString(NAME).strip();
+      name = Files.readString(HOSTNAME_FILE).strip();
     } catch (IOException e) {
       return "node";
     }

@@ -18,12 +18,12 @@ public final class PairOptions {
    * The key file that is used if no option names one. Scripts written for the legacy C++ ssyncd
    * pass no key option.
    */
-  static final Path USUAL_KEY = Path.of("/etc/ssyncd/pair.key");
+  static final Path DEFAULT_KEY_FILE = Path.of("/etc/ssyncd/pair.key");
 
-  static final Path USUAL_DATA = Path.of("/var/lib/ssyncd");
+  static final Path DEFAULT_DATA_DIR = Path.of("/var/lib/ssyncd");
 
   /** The default port of the legacy C++ ssyncd. */
-  static final int USUAL_PORT = 7777;
+  static final int DEFAULT_PORT = 7777;
 
   @Spec(Target.MIXEE)
   private @Nullable CommandSpec spec;
@@ -51,7 +51,7 @@ public final class PairOptions {
   @Option(
       names = {"-p", "--port"},
       paramLabel = "PORT",
-      description = "The TCP port of both members (default: " + USUAL_PORT + ").")
+      description = "The TCP port of both members (default: " + DEFAULT_PORT + ").")
   private @Nullable Integer port;
 
   @Option(
@@ -82,7 +82,7 @@ public final class PairOptions {
       paramLabel = "DIR",
       defaultValue = "/var/lib/ssyncd",
       description = "The data directory (default: ${DEFAULT-VALUE}).")
-  private Path dataDir = USUAL_DATA;
+  private Path dataDir = DEFAULT_DATA_DIR;
 
   @Option(
       names = "--socket",
@@ -109,19 +109,19 @@ public final class PairOptions {
    * Validates the options and returns whether {@code -M} or {@code -B} was given. Without either
    * flag, other pair mode options are a usage error.
    */
-  public boolean wanted() {
+  public boolean isPairModeRequested() {
     if (master && backup) {
-      throw wrong("-M cannot be combined with -B");
+      throw usageError("-M cannot be combined with -B");
     }
     if (!master && !backup) {
-      requireNone();
+      requireNoPairOptions();
       return false;
     }
-    check();
+    validate();
     return true;
   }
 
-  private void requireNone() {
+  private void requireNoPairOptions() {
     Map<String, @Nullable Object> given = new LinkedHashMap<>();
     given.put("-a", address);
     given.put("-p", port);
@@ -133,7 +133,7 @@ public final class PairOptions {
     given.forEach(
         (option, value) -> {
           if (value != null) {
-            throw wrong(
+            throw usageError(
                 option
                     + " is only valid in pair mode (-M or -B); without those flags, settings come"
                     + " from the configuration file");
@@ -141,23 +141,24 @@ public final class PairOptions {
         });
   }
 
-  private void check() {
+  private void validate() {
     if (port != null && (port < 1 || port > 65535)) {
-      throw wrong("-p must be a port between 1 and 65535, not " + port);
+      throw usageError("-p must be a port between 1 and 65535, not " + port);
     }
     if (insecure && keyFile != null) {
-      throw wrong("--key-file cannot be combined with --insecure");
+      throw usageError("--key-file cannot be combined with --insecure");
     }
     if (bind != null && BindAddress.parse(bind).isEmpty()) {
-      throw wrong("--bind must be IP or IP:PORT, not " + bind);
+      throw usageError("--bind must be IP or IP:PORT, not " + bind);
     }
     if (poundConfig != null && !poundConfig.contains("%s")) {
-      throw wrong("--pound-config must be a path with %s for the farm's name, not " + poundConfig);
+      throw usageError(
+          "--pound-config must be a path with %s for the farm's name, not " + poundConfig);
     }
   }
 
   /** Returns an exception that picocli reports as a usage error. */
-  public ParameterException wrong(String what) {
+  public ParameterException usageError(String what) {
     return new ParameterException(
         Objects.requireNonNull(spec, "set by picocli").commandLine(), what);
   }

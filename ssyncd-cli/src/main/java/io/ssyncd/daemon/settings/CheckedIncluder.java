@@ -12,17 +12,18 @@ import org.jspecify.annotations.Nullable;
  * Reports a disk error in an included configuration file. Typesafe Config would treat the file as
  * missing, and so load an incomplete configuration.
  *
- * @param library the default includer, which Typesafe Config supplies through {@link #withFallback}
+ * @param delegate the default includer, which Typesafe Config supplies through {@link
+ *     #withFallback}
  */
-record CheckedIncluder(@Nullable ConfigIncluder library) implements ConfigIncluder {
+record CheckedIncluder(@Nullable ConfigIncluder delegate) implements ConfigIncluder {
   @Override
   public ConfigIncluder withFallback(ConfigIncluder fallback) {
-    return library == null ? new CheckedIncluder(fallback) : this;
+    return delegate == null ? new CheckedIncluder(fallback) : this;
   }
 
   @Override
   public ConfigObject include(ConfigIncludeContext context, String what) {
-    ConfigIncluder includer = Objects.requireNonNull(library);
+    ConfigIncluder includer = Objects.requireNonNull(delegate);
     try {
       return includer.include(
           context.setParseOptions(context.parseOptions().setAllowMissing(false)), what);

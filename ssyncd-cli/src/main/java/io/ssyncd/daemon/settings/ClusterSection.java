@@ -23,8 +23,8 @@ import java.util.TreeMap;
  * settings.
  */
 final class ClusterSection {
-  private static final long LEAST_MIN_FREE_BYTES = 1024 * 1024;
-  private static final long MOST_MIN_FREE_BYTES = 1L << 40;
+  private static final long MIN_FREE_LOWER_LIMIT_BYTES = 1024 * 1024;
+  private static final long MIN_FREE_UPPER_LIMIT_BYTES = 1L << 40;
 
   private final List<Warning> warnings;
   private long minFree = AtomixTuning.DEFAULT_MIN_FREE_BYTES;
@@ -37,7 +37,7 @@ final class ClusterSection {
   }
 
   /** Returns the free space, in bytes, that the Raft log's disk must have for the node to run. */
-  long minFree() {
+  long minFreeBytes() {
     return minFree;
   }
 
@@ -48,9 +48,9 @@ final class ClusterSection {
    * @return empty if the name is not in the member list, in which case a configuration error has
    *     been recorded
    */
-  Optional<LogConfig> read(Section cluster, Section ssyncd, String node, Path dataDir) {
+  Optional<LogConfig> read(ConfigSection cluster, ConfigSection ssyncd, String node, Path dataDir) {
     String name = cluster.string("name", "ssyncd");
-    SortedMap<String, LogConfig.MemberAddress> members = members(cluster);
+    SortedMap<String, LogConfig.MemberAddress> members = readMembers(cluster);
     Duration election =
         cluster.duration(
             "election-timeout",
@@ -67,24 +67,26 @@ final class ClusterSection {
               + " elections");
     }
     Durability durability = cluster.word("durability", Durability.FSYNC, Durability.class);
-    minFree = cluster.bytes("min-free", minFree, LEAST_MIN_FREE_BYTES, MOST_MIN_FREE_BYTES);
-    List<AddressRange> allow = allow(cluster);
+    minFree =
+        cluster.bytes("min-free", minFree, MIN_FREE_LOWER_LIMIT_BYTES, MIN_FREE_UPPER_LIMIT_BYTES);
+    List<AddressRange> allow = readAllowedRanges(cluster);
     cluster.has("digest-interval");
     cluster.has("clock-limit");
     Optional<MemberName> self =
-        SettingsFile.isName(name) && members.containsKey(node)
+        SettingsFile.isValidName(name) && members.containsKey(node)
             ? Optional.of(new MemberName(name, node))
             : Optional.empty();
-    Optional<SharedKey> key = TransportRules.key(cluster);
-    Optional<TlsFiles> tls = new TransportRules(warnings).check(cluster, members, self);
-    if (!SettingsFile.isName(name)) {
+    Optional<SharedKey> key = TransportSecuritySettings.readSharedKey(cluster);
+    Optional<TlsFiles> tls =
+        new TransportSecuritySettings(warnings).readTls(cluster, members, self);
+    if (!SettingsFile.isValidName(name)) {
       cluster.wrong(
           "name",
           "must consist of 1 to 63 letters, digits, dots, hyphens and underscores, not \""
               + name
               + "\"");
     }
-    cluster.end();
+    cluster.reportUnknownKeys();
     if (!node.isEmpty() && !members.isEmpty() && !members.containsKey(node)) {
       ssyncd.wrong("node", "must be one of the names in cluster.members: " + members.keySet());
     }
@@ -97,7 +99,7 @@ final class ClusterSection {
     return Optional.of(tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElse(plain));
   }
 
-  private static List<AddressRange> allow(Section cluster) {
+  private static List<AddressRange> readAllowedRanges(ConfigSection cluster) {
     List<AddressRange> ranges = new ArrayList<>();
     for (String range : cluster.strings("allow", List.of())) {
       try {
@@ -110,28 +112,28 @@ final class ClusterSection {
     return ranges;
   }
 
-  private static SortedMap<String, LogConfig.MemberAddress> members(Section cluster) {
+  private static SortedMap<String, LogConfig.MemberAddress> readMembers(ConfigSection cluster) {
     SortedMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     if (!cluster.has("members")) {
       cluster.required("members");
       return members;
     }
-    Section named = cluster.section("members");
+    ConfigSection named = cluster.section("members");
     if (named.present() && named.names().isEmpty()) {
       cluster.wrong("members", "is empty; add members such as lb1 { address = \"10.0.0.1:7777\" }");
     }
     for (String name : named.names()) {
-      if (!SettingsFile.isName(name)) {
+      if (!SettingsFile.isValidName(name)) {
         named.wrong(
             name,
             "is not a valid member name; use up to 63 letters, digits, dots, hyphens and"
                 + " underscores");
         continue;
       }
-      Section member = named.section(name);
+      ConfigSection member = named.section(name);
       String address = member.required("address");
       boolean witness = member.bool("witness", /* fallback= */ false);
-      member.end();
+      member.reportUnknownKeys();
       HostPort.parse(address, 1)
           .ifPresentOrElse(
               at -> members.put(name, new LogConfig.MemberAddress(at.host(), at.port(), witness)),
@@ -146,14 +148,15 @@ final class ClusterSection {
           "members", "has more than the maximum of " + LogConfig.MAX_MEMBERS + " members");
       members.clear();
     }
-    apart(named, members);
+    checkAddressesDistinct(named, members);
     if (!members.isEmpty() && members.values().stream().allMatch(m -> m.witness())) {
       cluster.wrong("members", "contains only witnesses; at least one member must be a balancer");
     }
     return members;
   }
 
-  private static void apart(Section named, SortedMap<String, LogConfig.MemberAddress> members) {
+  private static void checkAddressesDistinct(
+      ConfigSection named, SortedMap<String, LogConfig.MemberAddress> members) {
     Map<String, String> taken = new HashMap<>();
     members.forEach(
         (name, at) -> {

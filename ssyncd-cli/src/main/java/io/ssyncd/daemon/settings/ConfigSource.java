@@ -16,7 +16,7 @@ import java.util.List;
 /** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
 public final class ConfigSource {
   /** The character that the decoder substitutes for bytes that are not valid UTF-8. */
-  private static final char UNKNOWN = '\ufffd';
+  private static final char REPLACEMENT_CHARACTER = '\ufffd';
 
   private static final String NOT_UTF_8 =
       " contains a character that is not valid UTF-8 (the file may be in Latin-1 or Windows-1252);"
@@ -38,7 +38,7 @@ public final class ConfigSource {
         throw new SettingsException(
             List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
       }
-      String text = ConfigText.of(Files.readAllBytes(file));
+      String text = ConfigTextDecoder.decodeIfNeeded(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
       return text == null
           ? ConfigFactory.parseFile(
@@ -47,7 +47,7 @@ public final class ConfigSource {
               text,
               options
                   .setOriginDescription(file.toString())
-                  .setIncluder(new ConfigText.Siblings(file)));
+                  .setIncluder(new ConfigTextDecoder.RelativeIncluder(file)));
     } catch (NoSuchFileException e) {
       throw new SettingsException(
           List.of(
@@ -57,7 +57,7 @@ public final class ConfigSource {
     } catch (IOException e) {
       throw new SettingsException(file + ": the file cannot be read: " + ErrorText.of(e), e);
     } catch (ConfigException e) {
-      throw unreadable(file, e);
+      throw toSettingsException(file, e);
     }
   }
 
@@ -67,7 +67,7 @@ public final class ConfigSource {
           text,
           ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF).setOriginDescription(origin));
     } catch (ConfigException e) {
-      throw unreadable(Path.of(origin), e);
+      throw toSettingsException(Path.of(origin), e);
     }
   }
 
@@ -77,31 +77,39 @@ public final class ConfigSource {
     try {
       config = written.resolve();
     } catch (ConfigException e) {
-      throw unreadable(file, e);
+      throw toSettingsException(file, e);
     }
-    List<String> strange =
+    List<String> encodingErrors =
         config.entrySet().stream()
-            .filter(each -> (each.getKey() + each.getValue().unwrapped()).indexOf(UNKNOWN) >= 0)
-            .map(each -> Section.place(each.getValue().origin()) + ": " + each.getKey() + NOT_UTF_8)
+            .filter(
+                each ->
+                    (each.getKey() + each.getValue().unwrapped()).indexOf(REPLACEMENT_CHARACTER)
+                        >= 0)
+            .map(
+                each ->
+                    ConfigSection.formatOrigin(each.getValue().origin())
+                        + ": "
+                        + each.getKey()
+                        + NOT_UTF_8)
             .sorted()
             .toList();
-    if (!strange.isEmpty()) {
-      throw new SettingsException(strange);
+    if (!encodingErrors.isEmpty()) {
+      throw new SettingsException(encodingErrors);
     }
     return config;
   }
 
-  private static SettingsException unreadable(Path file, ConfigException e) {
-    String where = e.origin() == null ? file.toString() : Section.place(e.origin());
+  private static SettingsException toSettingsException(Path file, ConfigException e) {
+    String where = e.origin() == null ? file.toString() : ConfigSection.formatOrigin(e.origin());
     String what = String.valueOf(e.getMessage()).replaceFirst("^.*?: \\d+: ", "");
-    return new SettingsException(where + ": " + plain(what), e);
+    return new SettingsException(where + ": " + simplifyParserMessage(what), e);
   }
 
   /**
    * Rewords the HOCON parser's misleading message about a missing brace, and removes Java exception
    * names from the message.
    */
-  private static String plain(String message) {
+  private static String simplifyParserMessage(String message) {
     return message
         .replace(
             "expecting a close parentheses ')' here, not: end of file",

@@ -15,7 +15,7 @@ import java.util.Set;
 final class ControlSection {
   private ControlSection() {}
 
-  static Settings.Control read(Section control) {
+  static Settings.Control read(ConfigSection control) {
     Path socket = control.path("socket", "/run/ssyncd/ssyncd.sock");
     String mode = control.string("mode", "0660");
     Set<PosixFilePermission> permissions = EnumSet.noneOf(PosixFilePermission.class);
@@ -30,18 +30,18 @@ final class ControlSection {
     } else {
       control.wrong("mode", "must be three octal digits such as \"0660\", not \"" + mode + "\"");
     }
-    Optional<String> group = group(control, "group");
-    Optional<String> viewers = group(control, "viewers");
-    Optional<String> secrets = group(control, "secrets");
+    Optional<String> group = readGroup(control, "group");
+    Optional<String> viewers = readGroup(control, "viewers");
+    Optional<String> secrets = readGroup(control, "secrets");
     control.has(
         "legacy-socket"); // Only marks the key legacy-socket as known. Its value is read together
-                          // with the section
+    // with the section
     // "legacy".
-    control.end();
+    control.reportUnknownKeys();
     return new Settings.Control(socket, permissions, group, viewers, secrets);
   }
 
-  private static Optional<String> group(Section control, String key) {
+  private static Optional<String> readGroup(ConfigSection control, String key) {
     Optional<String> group = control.string(key);
     if (group.isPresent()) {
       try {

@@ -4,7 +4,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.Retention;
+import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.log.LogConfig;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,18 +21,19 @@ import org.jspecify.annotations.Nullable;
  * does not check that the pools exist, because a missing pool must not stop session replication.
  */
 final class DataSection {
-  private static final Retention KEEP = new Retention(0, 10, 24, 14);
+  private static final SnapshotRetention DEFAULT_RETENTION = new SnapshotRetention(0, 10, 24, 14);
   private static final Pattern PERCENT = Pattern.compile("([0-9]{1,2}) ?%?");
-  private static final long LEAST_BYTES_PER_SECOND = 1000;
+  private static final long MIN_BYTES_PER_SECOND = 1000;
 
   private DataSection() {}
 
   /**
    * @param log null if this node is not in the member list, which has already been recorded as an
    *     error
-   * @param taken the paths already used by the daemon's own files and by file sets
+   * @param reservedPaths the paths already used by the daemon's own files and by file sets
    */
-  static DataConfig read(Section data, @Nullable LogConfig log, SetPlaces taken) {
+  static DataConfig read(
+      ConfigSection data, @Nullable LogConfig log, ReplicatedPathValidator reservedPaths) {
     int port = data.integer("port", 7778, 1, 65535);
     if (log != null && log.self().port() == port) {
       data.wrong(
@@ -40,15 +41,16 @@ final class DataSection {
     }
     Duration second = Duration.ofSeconds(1);
     Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
-    Retention keep = retention(data.section("keep"));
-    bound(data, keep);
+    SnapshotRetention keep = readRetention(data.section("keep"));
+    checkRetentionTotal(data, keep);
     Duration away = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
-    int minFree = minFree(data);
-    long limit = limit(data);
-    int streams = data.integer("streams", 2, 1, DataConfig.MOST_STREAMS);
-    List<Dataset> sets = sets(data.section("sets"), new DataPlaces(taken));
-    if (sets.size() > Dataset.MOST_SETS) {
-      data.wrong("sets", "has more than the maximum of " + Dataset.MOST_SETS + " datasets");
+    int minFree = readMinFreePercent(data);
+    long limit = readBandwidthLimit(data);
+    int streams = data.integer("streams", 2, 1, DataConfig.MAX_STREAMS);
+    List<Dataset> sets =
+        readDatasets(data.section("sets"), new DatasetLocationValidator(reservedPaths));
+    if (sets.size() > Dataset.MAX_DATASETS) {
+      data.wrong("sets", "has more than the maximum of " + Dataset.MAX_DATASETS + " datasets");
     }
     if (!sets.isEmpty() && log != null && log.tls().isEmpty()) {
       data.wrong(
@@ -56,36 +58,36 @@ final class DataSection {
           "requires TLS; create certificates with ssyncd tls init and configure them in"
               + " cluster.tls");
     }
-    data.end();
+    data.reportUnknownKeys();
     return new DataConfig(port, every, keep, away, minFree, limit, streams, sets);
   }
 
-  private static Retention retention(Section keep) {
-    int most = Retention.MOST_GENERATIONS;
-    Retention read =
-        new Retention(
-            keep.integer("seconds", KEEP.seconds(), 0, most),
-            keep.integer("minutes", KEEP.minutes(), 0, most),
-            keep.integer("hours", KEEP.hours(), 0, most),
-            keep.integer("days", KEEP.days(), 0, most));
-    keep.end();
+  private static SnapshotRetention readRetention(ConfigSection keep) {
+    int most = SnapshotRetention.MAX_GENERATIONS;
+    SnapshotRetention read =
+        new SnapshotRetention(
+            keep.integer("seconds", DEFAULT_RETENTION.seconds(), 0, most),
+            keep.integer("minutes", DEFAULT_RETENTION.minutes(), 0, most),
+            keep.integer("hours", DEFAULT_RETENTION.hours(), 0, most),
+            keep.integer("days", DEFAULT_RETENTION.days(), 0, most));
+    keep.reportUnknownKeys();
     return read;
   }
 
-  private static void bound(Section data, Retention keep) {
+  private static void checkRetentionTotal(ConfigSection data, SnapshotRetention keep) {
     int all = keep.seconds() + keep.minutes() + keep.hours() + keep.days();
-    if (all > Retention.MOST_GENERATIONS) {
+    if (all > SnapshotRetention.MAX_GENERATIONS) {
       data.wrong(
           "keep",
           "adds up to "
               + all
               + " dataset snapshots to keep (keys that are not set count with their defaults); the"
               + " maximum is "
-              + Retention.MOST_GENERATIONS);
+              + SnapshotRetention.MAX_GENERATIONS);
     }
   }
 
-  private static int minFree(Section data) {
+  private static int readMinFreePercent(ConfigSection data) {
     String text = data.string("min-free", "10 %");
     Matcher percent = PERCENT.matcher(text);
     if (!percent.matches()) {
@@ -95,10 +97,10 @@ final class DataSection {
     return Integer.parseInt(percent.group(1));
   }
 
-  private static long limit(Section data) {
+  private static long readBandwidthLimit(ConfigSection data) {
     String text = data.string("limit", "50 MB/s");
-    long bytes = text.endsWith("/s") ? bytes(text.substring(0, text.length() - 2)) : 0;
-    if (bytes < LEAST_BYTES_PER_SECOND && !text.equals("off")) {
+    long bytes = text.endsWith("/s") ? parseBytes(text.substring(0, text.length() - 2)) : 0;
+    if (bytes < MIN_BYTES_PER_SECOND && !text.equals("off")) {
       data.wrong(
           "limit",
           "must be off or a rate of at least 1 kB/s, such as 50 MB/s, not \"" + text + "\"");
@@ -107,7 +109,7 @@ final class DataSection {
   }
 
   /** Parses a size such as {@code 50 MB} into bytes. Returns 0 if the text is invalid. */
-  private static long bytes(String size) {
+  private static long parseBytes(String size) {
     try {
       return ConfigFactory.parseMap(Map.of("size", size)).getBytes("size");
     } catch (ConfigException | IllegalArgumentException e) {
@@ -115,21 +117,21 @@ final class DataSection {
     }
   }
 
-  private static List<Dataset> sets(Section named, DataPlaces places) {
+  private static List<Dataset> readDatasets(ConfigSection named, DatasetLocationValidator places) {
     List<Dataset> sets = new ArrayList<>();
     for (String name : named.names()) {
-      if (!Dataset.NAME.matcher(name).matches()) {
+      if (!Dataset.NAME_PATTERN.matcher(name).matches()) {
         named.wrong(
             name,
             "is not a valid dataset name; use up to 48 letters, digits, hyphens and underscores");
         continue;
       }
-      Section set = named.section(name);
+      ConfigSection set = named.section(name);
       Optional<String> zfs = set.string("zfs");
       Optional<String> btrfs = set.string("btrfs");
       String copies = set.required("copies");
-      List<String> unreplicated = unreplicated(set);
-      set.end();
+      List<String> unreplicated = readUnreplicatedPaths(set);
+      set.reportUnknownKeys();
       if (zfs.isPresent() == btrfs.isPresent()) {
         named.wrong(name, "must set exactly one of zfs = POOL/DATASET and btrfs = /PATH");
       } else if (!copies.isEmpty()) {
@@ -145,7 +147,7 @@ final class DataSection {
     return sets;
   }
 
-  private static List<String> unreplicated(Section set) {
+  private static List<String> readUnreplicatedPaths(ConfigSection set) {
     List<String> paths = new ArrayList<>();
     for (String written : set.strings("unreplicated", List.of())) {
       String path = written.replaceFirst("/+$", "");

@@ -22,11 +22,11 @@ import org.jspecify.annotations.Nullable;
  * file set.
  */
 final class FilesSection {
-  private static final int MOST_PATTERNS = 100;
-  private static final int MOST_PATTERN_CHARS = 1024;
+  private static final int MAX_PATTERNS = 100;
+  private static final int MAX_PATTERN_LENGTH = 1024;
 
   private final @Nullable LogConfig log;
-  private final SetPlaces places;
+  private final ReplicatedPathValidator places;
   private final List<Warning> warnings;
 
   /**
@@ -34,19 +34,19 @@ final class FilesSection {
    *     error
    * @param warnings receives warnings about valid but risky settings
    */
-  FilesSection(@Nullable LogConfig log, SetPlaces places, List<Warning> warnings) {
+  FilesSection(@Nullable LogConfig log, ReplicatedPathValidator places, List<Warning> warnings) {
     this.log = log;
     this.places = places;
     this.warnings = warnings;
   }
 
-  List<FileSet> read(Section files) {
+  List<FileSet> read(ConfigSection files) {
     boolean plainText = files.bool("plain-text", /* fallback= */ false);
-    Section named = files.section("sets");
+    ConfigSection named = files.section("sets");
     List<FileSet> sets = new ArrayList<>();
     for (String name : named.names()) {
-      if (SettingsFile.isName(name)) {
-        set(name, named.section(name)).ifPresent(sets::add);
+      if (SettingsFile.isValidName(name)) {
+        readFileSet(name, named.section(name)).ifPresent(sets::add);
       } else {
         named.wrong(
             name,
@@ -54,17 +54,17 @@ final class FilesSection {
                 + " underscores");
       }
     }
-    if (sets.size() > FileSet.MOST_SETS) {
-      files.wrong("sets", "has more than the maximum of " + FileSet.MOST_SETS + " file sets");
+    if (sets.size() > FileSet.MAX_SETS) {
+      files.wrong("sets", "has more than the maximum of " + FileSet.MAX_SETS + " file sets");
     }
-    if (!sets.isEmpty() && log != null && TransportRules.isReadable(log)) {
-      exposed(files, plainText);
+    if (!sets.isEmpty() && log != null && TransportSecuritySettings.isUnencryptedOnNetwork(log)) {
+      reportUnencrypted(files, plainText);
     }
-    files.end();
+    files.reportUnknownKeys();
     return sets;
   }
 
-  private void exposed(Section files, boolean plainText) {
+  private void reportUnencrypted(ConfigSection files, boolean plainText) {
     if (plainText) {
       warnings.add(
           WarningCatalogue.FILES_PLAIN_TEXT.with(
@@ -79,29 +79,29 @@ final class FilesSection {
     }
   }
 
-  private Optional<FileSet> set(String name, Section set) {
+  private Optional<FileSet> readFileSet(String name, ConfigSection set) {
     Path path = set.path("path", "");
     boolean named = !set.required("path").isEmpty();
-    List<String> members = members(set);
-    boolean here =
+    List<String> members = readMembers(set);
+    boolean heldLocally =
         log != null && (members.isEmpty() ? !log.self().witness() : members.contains(log.member()));
     Map<String, Path> programs = new TreeMap<>();
-    List<String> check = command(set, "check", here, programs);
-    List<String> reload = command(set, "reload", here, programs);
+    List<String> check = readCommand(set, "check", heldLocally, programs);
+    List<String> reload = readCommand(set, "reload", heldLocally, programs);
     if (named) {
-      places.objection(name, path, programs).ifPresent(why -> set.wrong("path", why));
+      places.reserveFileSetPath(name, path, programs).ifPresent(why -> set.wrong("path", why));
     }
     String collect = set.string("collect", "auto");
     if (!Set.of("auto", "by-hand").contains(collect)) {
       set.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
     }
-    List<String> only = only(set);
-    List<String> exclude = exclude(set, path);
+    List<String> only = readOnlyKeyPatterns(set);
+    List<String> exclude = readExcludePatterns(set, path);
     Duration settle =
         set.duration(
             "settle", Duration.ofSeconds(1), Duration.ofMillis(100), Duration.ofMinutes(10));
     int keep = set.integer("keep", 10, 2, 100);
-    set.end();
+    set.reportUnknownKeys();
     return named
         ? Optional.of(
             new FileSet(
@@ -118,7 +118,7 @@ final class FilesSection {
         : Optional.empty();
   }
 
-  private List<String> members(Section set) {
+  private List<String> readMembers(ConfigSection set) {
     List<String> members = set.strings("members", List.of());
     if (members.isEmpty() && set.has("members")) {
       set.wrong("members", "is empty; remove it to replicate the file set to all balancers");
@@ -144,8 +144,9 @@ final class FilesSection {
    * only a warning, so that session replication can still start. The program is checked again
    * before each run.
    */
-  private List<String> command(Section set, String key, boolean here, Map<String, Path> programs) {
-    List<String> command = set.oneOrMore(key);
+  private List<String> readCommand(
+      ConfigSection set, String key, boolean heldLocally, Map<String, Path> programs) {
+    List<String> command = set.stringOrList(key);
     if (!set.has(key)) {
       return List.of();
     }
@@ -156,27 +157,27 @@ final class FilesSection {
       return List.of();
     }
     programs.put(key, Path.of(program));
-    if (here) {
+    if (heldLocally) {
       ProgramFile.objection(program)
           .ifPresent(
               why ->
                   warnings.add(
                       WarningCatalogue.FILES_PROGRAM.with(
-                          "The program in " + set.name(key) + " cannot be run: " + why)));
+                          "The program in " + set.qualifiedName(key) + " cannot be run: " + why)));
     }
     return command;
   }
 
-  private static List<String> only(Section set) {
+  private static List<String> readOnlyKeyPatterns(ConfigSection set) {
     List<String> only = set.strings("only", List.of());
     if (set.isEmptyList("only")) {
       set.wrong("only", "is empty; remove this key to replicate the whole directory");
-    } else if (only.size() > MOST_PATTERNS) {
-      set.wrong("only", "has more than " + MOST_PATTERNS + " patterns");
+    } else if (only.size() > MAX_PATTERNS) {
+      set.wrong("only", "has more than " + MAX_PATTERNS + " patterns");
     }
     for (String each : only) {
-      if (each.length() > MOST_PATTERN_CHARS) {
-        set.wrong("only", "has a pattern of more than " + MOST_PATTERN_CHARS + " characters");
+      if (each.length() > MAX_PATTERN_LENGTH) {
+        set.wrong("only", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       } else if (each.contains(" ")) {
         set.wrong(
             "only",
@@ -201,10 +202,10 @@ final class FilesSection {
    * Reads the exclude patterns. Rejects patterns that would match nothing or everything, because
    * such mistakes would go unnoticed.
    */
-  private static List<String> exclude(Section set, Path path) {
+  private static List<String> readExcludePatterns(ConfigSection set, Path path) {
     List<String> exclude = set.strings("exclude", List.of());
-    if (exclude.size() > MOST_PATTERNS) {
-      set.wrong("exclude", "has more than " + MOST_PATTERNS + " patterns");
+    if (exclude.size() > MAX_PATTERNS) {
+      set.wrong("exclude", "has more than " + MAX_PATTERNS + " patterns");
     }
     for (String each : exclude) {
       String what = "has \"" + each + "\"";
@@ -223,8 +224,8 @@ final class FilesSection {
             what
                 + ": write the pattern relative to the file set's path, such as \"cache/\" or"
                 + " \"*.state\"");
-      } else if (each.length() > MOST_PATTERN_CHARS) {
-        set.wrong("exclude", "has a pattern of more than " + MOST_PATTERN_CHARS + " characters");
+      } else if (each.length() > MAX_PATTERN_LENGTH) {
+        set.wrong("exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       }
     }
     return exclude;

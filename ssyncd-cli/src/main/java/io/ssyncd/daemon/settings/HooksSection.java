@@ -15,12 +15,12 @@ import java.util.TreeMap;
 final class HooksSection {
   private HooksSection() {}
 
-  static HookConfig read(Section hooks) {
+  static HookConfig read(ConfigSection hooks) {
     SortedMap<HookEvent, List<String>> commands = new TreeMap<>();
     for (HookEvent event : HookEvent.values()) {
-      String key = event.word();
+      String key = event.configKey();
       if (hooks.has(key)) {
-        List<String> command = hooks.oneOrMore(key);
+        List<String> command = hooks.stringOrList(key);
         if (command.isEmpty() || command.get(0).isEmpty()) {
           hooks.wrong(
               key, "must be the path of a program, or a list of that path and its arguments");
@@ -34,7 +34,7 @@ final class HooksSection {
     Duration timeout =
         hooks.duration(
             "timeout", Duration.ofSeconds(10), Duration.ofMillis(100), Duration.ofMinutes(10));
-    hooks.end();
+    hooks.reportUnknownKeys();
     return new HookConfig(commands, timeout);
   }
 }

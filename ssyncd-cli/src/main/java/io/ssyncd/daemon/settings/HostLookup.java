@@ -92,7 +92,7 @@ public final class HostLookup {
   }
 
   /** Blocks until the lookup completes, however long the resolver takes. */
-  Result awaitAnswer() {
+  Result awaitWithoutTimeout() {
     return Result.finished(answer.join());
   }
 }

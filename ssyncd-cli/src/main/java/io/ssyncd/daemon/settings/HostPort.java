@@ -21,13 +21,15 @@ public record HostPort(String host, int port) {
    * Parses {@code host:port}. Returns empty if the text is malformed, or the port is below {@code
    * least} or above 65535.
    */
-  public static Optional<HostPort> parse(String text, int least) {
+  public static Optional<HostPort> parse(String text, int minPort) {
     Matcher form = FORM.matcher(text);
     if (!form.matches()) {
       return Optional.empty();
     }
     int port = Integer.parseInt(form.group(3));
     String host = form.group(1) != null ? form.group(1) : form.group(2);
-    return port < least || port > 65535 ? Optional.empty() : Optional.of(new HostPort(host, port));
+    return port < minPort || port > 65535
+        ? Optional.empty()
+        : Optional.of(new HostPort(host, port));
   }
 }

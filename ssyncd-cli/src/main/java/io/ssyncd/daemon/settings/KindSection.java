@@ -17,25 +17,29 @@ import java.util.TreeMap;
  * The settings that the sections of all record kinds have in common.
  *
  * @param feeds the farms or tables that are replicated without a {@code start} command
- * @param most the maximum number of replicated records of this kind
+ * @param maxRecords the maximum number of replicated records of this kind
  * @param continuous whether standby sync is enabled by default
- * @param exceptions per-farm overrides of whether standby sync is enabled
- * @param pause the minimum interval between two standby sync writes
+ * @param standbySyncOverrides per-farm overrides of whether standby sync is enabled
+ * @param standbySyncInterval the minimum interval between two standby sync writes
  */
 record KindSection(
-    List<Feed> feeds, int most, boolean continuous, Map<Feed, Boolean> exceptions, Duration pause) {
-  private static final int MOST = 50_000_000;
-  private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
+    List<Feed> feeds,
+    int maxRecords,
+    boolean continuous,
+    Map<Feed, Boolean> standbySyncOverrides,
+    Duration standbySyncInterval) {
+  private static final int MAX_RECORDS_LIMIT = 50_000_000;
+  private static final Duration MAX_STANDBY_SYNC_INTERVAL = Duration.ofHours(1);
 
-  static KindSection read(Kind kind, Section section) {
-    return kind.isProxy() ? ofProxy(kind, section) : ofTables(kind, section);
+  static KindSection read(Kind kind, ConfigSection section) {
+    return kind.isProxy() ? readProxySection(kind, section) : readKernelSection(kind, section);
   }
 
   /**
    * Returns a warning if an xt_recent or nftables section exists but omits the key {@code enabled}.
    * An explicit {@code false} is deliberate and causes no warning.
    */
-  static Optional<Warning> notEnabled(Kind kind, Section section) {
+  static Optional<Warning> warningIfNotEnabled(Kind kind, ConfigSection section) {
     if (kind.isProxy() || !section.present() || section.has("enabled")) {
       return Optional.empty();
     }
@@ -45,17 +49,17 @@ record KindSection(
                 .formatted(kind.word())));
   }
 
-  private static KindSection ofProxy(Kind kind, Section section) {
+  private static KindSection readProxySection(Kind kind, ConfigSection section) {
     List<Feed> feeds = new ArrayList<>();
-    Map<Feed, Boolean> exceptions = new TreeMap<>();
-    Section farms = section.section("farms");
+    Map<Feed, Boolean> standbySyncOverrides = new TreeMap<>();
+    ConfigSection farms = section.section("farms");
     for (String name : farms.names()) {
       try {
         Feed feed = Feed.of(new Scope(kind, name));
         feeds.add(feed);
-        Section farm = farms.section(name);
+        ConfigSection farm = farms.section(name);
         if (farm.has("materialise")) {
-          exceptions.put(feed, MaterialiseWord.read(farm) == MaterialiseWord.CONTINUOUS);
+          standbySyncOverrides.put(feed, StandbySyncMode.read(farm) == StandbySyncMode.CONTINUOUS);
         }
       } catch (IllegalArgumentException e) {
         farms.wrong(name, "is not a valid farm name: " + e.getMessage());
@@ -63,25 +67,28 @@ record KindSection(
     }
     return new KindSection(
         feeds,
-        section.integer("max-sessions", 2_000_000, 1, MOST),
-        MaterialiseWord.read(section) == MaterialiseWord.CONTINUOUS,
-        exceptions,
-        pause(section));
+        section.integer("max-sessions", 2_000_000, 1, MAX_RECORDS_LIMIT),
+        StandbySyncMode.read(section) == StandbySyncMode.CONTINUOUS,
+        standbySyncOverrides,
+        readStandbySyncInterval(section));
   }
 
-  private static KindSection ofTables(Kind kind, Section section) {
+  private static KindSection readKernelSection(Kind kind, ConfigSection section) {
     return new KindSection(
         section.bool("enabled", /* fallback= */ false)
             ? List.of(new Feed(kind, Feed.ALL_TABLES))
             : List.of(),
-        section.integer("max-entries", Limits.MAX_RECORDS, 1, MOST),
-        MaterialiseWord.read(section) == MaterialiseWord.CONTINUOUS,
+        section.integer("max-entries", Limits.MAX_RECORDS, 1, MAX_RECORDS_LIMIT),
+        StandbySyncMode.read(section) == StandbySyncMode.CONTINUOUS,
         Map.of(),
-        pause(section));
+        readStandbySyncInterval(section));
   }
 
-  private static Duration pause(Section section) {
+  private static Duration readStandbySyncInterval(ConfigSection section) {
     return section.duration(
-        "materialise-interval", Duration.ofSeconds(1), Duration.ofMillis(50), LONGEST_PAUSE);
+        "materialise-interval",
+        Duration.ofSeconds(1),
+        Duration.ofMillis(50),
+        MAX_STANDBY_SYNC_INTERVAL);
   }
 }

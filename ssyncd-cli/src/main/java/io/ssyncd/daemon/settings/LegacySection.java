@@ -25,7 +25,10 @@ final class LegacySection {
    * @param warnings receives warnings about valid but risky settings
    */
   static Settings.Legacy read(
-      Section legacy, Section control, @Nullable LogConfig log, List<Warning> warnings) {
+      ConfigSection legacy,
+      ConfigSection control,
+      @Nullable LogConfig log,
+      List<Warning> warnings) {
     Optional<Path> socket = Optional.empty();
     if (control.has("legacy-socket")) {
       Path path = control.path("legacy-socket", "/tmp/ssyncd_path");
@@ -42,9 +45,9 @@ final class LegacySection {
     if (listen.isEmpty() && legacy.has("listen")) {
       legacy.wrong("listen", HostPort.EXPECTED + ", not \"" + legacy.string("listen", "") + "\"");
     }
-    listen.ifPresent(at -> requireItsOwn(legacy, at, log));
-    List<AddressRange> allow = allow(legacy);
-    legacy.end();
+    listen.ifPresent(at -> checkPortDiffersFromRaft(legacy, at, log));
+    List<AddressRange> allow = readAllowedRanges(legacy);
+    legacy.reportUnknownKeys();
     listen.ifPresent(
         at ->
             warnings.add(
@@ -61,14 +64,15 @@ final class LegacySection {
         socket, listen.map(at -> InetSocketAddress.createUnresolved(at.host(), at.port())), allow);
   }
 
-  private static void requireItsOwn(Section legacy, HostPort at, @Nullable LogConfig log) {
+  private static void checkPortDiffersFromRaft(
+      ConfigSection legacy, HostPort at, @Nullable LogConfig log) {
     if (log != null && log.self().port() == at.port()) {
       legacy.wrong(
           "listen", "needs its own port, because " + at.port() + " is this member's Raft port");
     }
   }
 
-  private static List<AddressRange> allow(Section legacy) {
+  private static List<AddressRange> readAllowedRanges(ConfigSection legacy) {
     List<AddressRange> ranges = new ArrayList<>();
     for (String text : legacy.strings("allow", List.of())) {
       try {

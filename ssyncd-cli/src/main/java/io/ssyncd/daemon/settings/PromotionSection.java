@@ -19,7 +19,7 @@ import java.util.Optional;
 final class PromotionSection {
   private PromotionSection() {}
 
-  static Promotion read(Section promotion) {
+  static Promotion read(ConfigSection promotion) {
     List<String> words = RecordKinds.all().keySet().stream().map(Kind::word).toList();
     List<Kind> write = new ArrayList<>();
     for (String word : promotion.strings("write", words)) {
@@ -53,13 +53,13 @@ final class PromotionSection {
     if (gate == Gate.STRICT && trackFile.isEmpty()) {
       promotion.wrong("gate", "is strict, which requires promotion.track-file");
     }
-    Following following = following(promotion, vip, trackFile);
-    promotion.end();
+    Following following = readVipTracking(promotion, vip, trackFile);
+    promotion.reportUnknownKeys();
     return new Promotion(write, vip, trackFile, deadline, gate, following);
   }
 
-  private static Following following(
-      Section promotion, List<InetAddress> vip, Optional<Path> trackFile) {
+  private static Following readVipTracking(
+      ConfigSection promotion, List<InetAddress> vip, Optional<Path> trackFile) {
     Optional<Path> fifo =
         promotion.has("notify-fifo")
             ? Optional.of(promotion.path("notify-fifo", ""))

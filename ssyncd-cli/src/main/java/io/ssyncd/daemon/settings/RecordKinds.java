@@ -23,9 +23,9 @@ public final class RecordKinds {
               Kind.HTTP,
               HttpSection::read,
               Kind.RECENT,
-              (section, most, data) -> RecentSection.read(section),
+              (section, maxRecords, data) -> RecentSection.read(section),
               Kind.NFT,
-              (section, most, data) -> NftSection.read(section)));
+              (section, maxRecords, data) -> NftSection.read(section)));
 
   private RecordKinds() {}
 
@@ -37,10 +37,10 @@ public final class RecordKinds {
     /**
      * Reads the section. Errors must be recorded in the section, not thrown.
      *
-     * @param most the maximum number of replicated records of this kind
+     * @param maxRecords the maximum number of replicated records of this kind
      * @param data the daemon's data directory, in which the record kind may create a subdirectory
      */
-    EndpointFactory read(KindSettings section, int most, Path data);
+    EndpointFactory read(KindSettings section, int maxRecords, Path data);
   }
 
   /**

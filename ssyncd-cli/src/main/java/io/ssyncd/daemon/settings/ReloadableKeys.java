@@ -21,7 +21,7 @@ public final class ReloadableKeys {
    * Returns a regular expression for the reloadable keys that the node applies, including those of
    * every record kind.
    */
-  public static String node() {
+  public static String nodeKeyPattern() {
     return RecordKinds.all().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
@@ -31,7 +31,7 @@ public final class ReloadableKeys {
    * Returns a regular expression for the reloadable keys of a file set that existed when the daemon
    * started.
    */
-  public static String fileSet(String name) {
+  public static String fileSetKeyPattern(String name) {
     return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))
         + "\\.(check|reload|collect|only|exclude|settle|keep)";
   }
@@ -40,7 +40,8 @@ public final class ReloadableKeys {
    * Returns whether {@code reload} applies the key, given as spelled in the configuration
    * reference.
    */
-  static boolean contains(String path) {
-    return Stream.of(HOOKS, CONTROL, METRICS, node(), fileSet("NAME")).anyMatch(path::matches);
+  static boolean isReloadable(String path) {
+    return Stream.of(HOOKS, CONTROL, METRICS, nodeKeyPattern(), fileSetKeyPattern("NAME"))
+        .anyMatch(path::matches);
   }
 }

@@ -12,7 +12,7 @@ package io.ssyncd.daemon.settings;
  */
 public record Setting(String path, String type, String fallback, boolean required, String meaning) {
   /** Returns the key's type and default as one line of text. */
-  public String form() {
+  public String describeTypeAndDefault() {
     String rest = required ? "; required" : fallback.isEmpty() ? "" : "; default " + fallback;
     return Character.toUpperCase(type.charAt(0)) + type.substring(1) + rest + ".";
   }
@@ -24,7 +24,7 @@ public record Setting(String path, String type, String fallback, boolean require
   }
 
   /** Returns whether {@code reload} applies a change to this key without a restart. */
-  public boolean reloadable() {
-    return ReloadableKeys.contains(path);
+  public boolean isReloadable() {
+    return ReloadableKeys.isReloadable(path);
   }
 }

@@ -53,7 +53,7 @@ public final class SettingsFile {
   }
 
   /** Returns whether the text is a valid cluster name or member name. */
-  public static boolean isName(String text) {
+  public static boolean isValidName(String text) {
     return NAME.matcher(text).matches();
   }
 
@@ -80,10 +80,10 @@ public final class SettingsFile {
   private static Settings read(Config written, Path file) throws SettingsException {
     Config config = ConfigSource.resolve(written, file);
     SettingsFile reader = new SettingsFile(file);
-    Section root =
-        Section.root(
-            config.root(), written.root(), reader.problems, AskedKeys.NOT_NOTED, reader.values);
-    Section ssyncd = root.section("ssyncd");
+    ConfigSection root =
+        ConfigSection.root(
+            config.root(), written.root(), reader.problems, ConfigKeyRecorder.NO_OP, reader.values);
+    ConfigSection ssyncd = root.section("ssyncd");
     if (!ssyncd.present() && reader.problems.isEmpty()) {
       throw new SettingsException(
           List.of(
@@ -93,11 +93,11 @@ public final class SettingsFile {
     }
     Settings settings;
     try {
-      settings = reader.settings(ssyncd);
+      settings = reader.readSettings(ssyncd);
     } catch (UncheckedIOException e) {
       throw new SettingsException(file + ": " + e.getMessage(), e);
     }
-    root.end();
+    root.reportUnknownKeys();
     if (!reader.problems.isEmpty()) {
       throw new SettingsException(reader.problems);
     }
@@ -108,14 +108,15 @@ public final class SettingsFile {
    * Runs the parser only to record which keys it requests, for generating the configuration
    * reference. Validation errors are ignored.
    */
-  static void look(ConfigObject file, AskedKeys asked) {
+  static void recordRequestedKeys(ConfigObject file, ConfigKeyRecorder asked) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
-        reader.settings(
-            Section.root(file, file, reader.problems, asked, reader.values).section("ssyncd"));
+        reader.readSettings(
+            ConfigSection.root(file, file, reader.problems, asked, reader.values)
+                .section("ssyncd"));
   }
 
-  private Settings settings(Section ssyncd) {
+  private Settings readSettings(ConfigSection ssyncd) {
     String node = ssyncd.required("node");
     Path dataDir = ssyncd.path("data-dir", "/var/lib/ssyncd");
     Settings.Control control = ControlSection.read(ssyncd.section("control"));
@@ -126,12 +127,12 @@ public final class SettingsFile {
     RecordKinds.all()
         .forEach(
             (kind, reader) -> {
-              Section section = ssyncd.section(kind.word());
+              ConfigSection section = ssyncd.section(kind.word());
               KindSection common = KindSection.read(kind, section);
               kinds.put(kind, common);
-              KindSection.notEnabled(kind, section).ifPresent(notEnabled::add);
-              endpoints.add(reader.read(section, common.most(), dataDir));
-              section.endAll();
+              KindSection.warningIfNotEnabled(kind, section).ifPresent(notEnabled::add);
+              endpoints.add(reader.read(section, common.maxRecords(), dataDir));
+              section.reportUnknownKeysRecursively();
             });
     Duration digestEvery =
         ssyncd
@@ -149,20 +150,20 @@ public final class SettingsFile {
     ClusterSection cluster = new ClusterSection(warnings);
     Optional<LogConfig> log = cluster.read(ssyncd.section("cluster"), ssyncd, node, dataDir);
     Promotion promotion = PromotionSection.read(ssyncd.section("promotion"));
-    Section follower = ssyncd.section("follower");
+    ConfigSection follower = ssyncd.section("follower");
     int cpuPercent = follower.integer("cpu-percent", 10, 1, 100);
-    follower.end();
+    follower.reportUnknownKeys();
     HookConfig hooks = HooksSection.read(ssyncd.section("hooks"));
-    Optional<InetSocketAddress> metrics = metrics(ssyncd.section("metrics"));
+    Optional<InetSocketAddress> metrics = readMetricsAddress(ssyncd.section("metrics"));
     Settings.Legacy legacy =
         LegacySection.read(
             ssyncd.section("legacy"), ssyncd.section("control"), log.orElse(null), warnings);
-    Section files = ssyncd.section("files");
-    Section data = ssyncd.section("data");
+    ConfigSection files = ssyncd.section("files");
+    ConfigSection data = ssyncd.section("data");
     Optional<List<FileSet>> sets = Optional.empty();
     Optional<DataConfig> datasets = Optional.empty();
     if (files.present() || data.present()) {
-      SetPlaces places = places(ssyncd, dataDir, log, hooks, endpoints);
+      ReplicatedPathValidator places = allowedSetLocations(ssyncd, dataDir, log, hooks, endpoints);
       if (files.present()) {
         sets = Optional.of(new FilesSection(log.orElse(null), places, warnings).read(files));
       }
@@ -170,7 +171,7 @@ public final class SettingsFile {
         datasets = Optional.of(DataSection.read(data, log.orElse(null), places));
       }
     }
-    ssyncd.end();
+    ssyncd.reportUnknownKeys();
     LogConfig logConfig = log.orElse(null);
     if (logConfig == null) {
       // An error has already been recorded, so this placeholder only lets validation continue.
@@ -189,14 +190,14 @@ public final class SettingsFile {
             logConfig,
             kinds.values().stream().flatMap(kind -> kind.feeds().stream()).toList(),
             promotion,
-            Limits.of(each(kinds, KindSection::most)),
+            Limits.of(mapByKind(kinds, KindSection::maxRecords)),
             digestEvery,
-            materialise(kinds, cpuPercent),
+            standbySyncConfig(kinds, cpuPercent),
             clockLimit,
             List.of());
     return new Settings(
         nodeConfig,
-        cluster.minFree(),
+        cluster.minFreeBytes(),
         control,
         endpoints,
         hooks,
@@ -212,21 +213,22 @@ public final class SettingsFile {
    * Returns the rules for the location of file sets and datasets. They must not contain the
    * daemon's configuration, keys, data directory or any program that the daemon runs.
    */
-  private SetPlaces places(
-      Section ssyncd,
+  private ReplicatedPathValidator allowedSetLocations(
+      ConfigSection ssyncd,
       Path dataDir,
       Optional<LogConfig> log,
       HookConfig hooks,
       List<EndpointFactory> endpoints) {
-    SetPlaces places = new SetPlaces(dataDir).without("the configuration file", file);
-    log.ifPresent(places::without);
-    Section cluster = ssyncd.section("cluster");
+    ReplicatedPathValidator places =
+        new ReplicatedPathValidator(dataDir).protect("the configuration file", file);
+    log.ifPresent(places::protect);
+    ConfigSection cluster = ssyncd.section("cluster");
     if (cluster.has("key-file")) {
-      places.without("cluster.key-file", cluster.path("key-file", ""));
+      places.protect("cluster.key-file", cluster.path("key-file", ""));
     }
     hooks
         .commands()
-        .forEach((on, run) -> places.without("hooks." + on.word(), Path.of(run.get(0))));
+        .forEach((on, run) -> places.protect("hooks." + on.configKey(), Path.of(run.get(0))));
     for (EndpointFactory endpoint : endpoints) {
       endpoint
           .files()
@@ -234,24 +236,24 @@ public final class SettingsFile {
               (name, at) -> {
                 Path program = Path.of(at);
                 if (Files.isRegularFile(program) && Files.isExecutable(program)) {
-                  places.without(name, program);
+                  places.protect(name, program);
                 }
               });
     }
     return places;
   }
 
-  private static <T> Map<Kind, T> each(
+  private static <T> Map<Kind, T> mapByKind(
       SortedMap<Kind, KindSection> kinds, Function<KindSection, T> what) {
     Map<Kind, T> each = new TreeMap<>();
     kinds.forEach((kind, section) -> each.put(kind, what.apply(section)));
     return each;
   }
 
-  private static NodeConfig.Materialise materialise(
+  private static NodeConfig.Materialise standbySyncConfig(
       SortedMap<Kind, KindSection> kinds, int cpuPercent) {
     Map<Feed, Boolean> exceptions = new TreeMap<>();
-    kinds.values().forEach(kind -> exceptions.putAll(kind.exceptions()));
+    kinds.values().forEach(kind -> exceptions.putAll(kind.standbySyncOverrides()));
     Set<Kind> continuous = new TreeSet<>();
     kinds.forEach(
         (kind, section) -> {
@@ -260,12 +262,12 @@ public final class SettingsFile {
           }
         });
     return new NodeConfig.Materialise(
-        continuous, exceptions, each(kinds, KindSection::pause), cpuPercent);
+        continuous, exceptions, mapByKind(kinds, KindSection::standbySyncInterval), cpuPercent);
   }
 
-  private Optional<InetSocketAddress> metrics(Section metrics) {
+  private Optional<InetSocketAddress> readMetricsAddress(ConfigSection metrics) {
     String listen = metrics.string("listen", "127.0.0.1:7780");
-    metrics.end();
+    metrics.reportUnknownKeys();
     if (listen.equals("off")) {
       return Optional.empty();
     }

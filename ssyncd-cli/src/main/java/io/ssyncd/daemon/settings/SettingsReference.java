@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 /**
  * Lists all configuration keys for the generated documentation. The type, range and default of each
  * key are recorded by parsing a sample that contains every section. The descriptions come from
- * {@link SettingTexts}.
+ * {@link SettingDescriptions}.
  */
 public final class SettingsReference {
   /**
@@ -24,7 +24,7 @@ public final class SettingsReference {
    * operator chooses, and the paths need not exist. The sections of the record kinds are in
    * separate resource files.
    */
-  private static final String EVERY_SECTION =
+  private static final String SAMPLE_CONFIG =
       """
       ssyncd {
         node = NAME
@@ -37,15 +37,15 @@ public final class SettingsReference {
 
   private SettingsReference() {}
 
-  /** Returns all configuration keys, in the order of {@link SettingTexts}. */
+  /** Returns all configuration keys, in the order of {@link SettingDescriptions}. */
   public static List<Setting> all() {
-    Map<String, AskedKeys.Asked> asked = asked();
-    asked.putAll(SettingForms.all());
+    Map<String, ConfigKeyRecorder.KeySpec> asked = requestedKeys();
+    asked.putAll(SettingTypeOverrides.all());
     List<Setting> all = new ArrayList<>();
-    SettingTexts.all()
+    SettingDescriptions.all()
         .forEach(
             (path, text) -> {
-              AskedKeys.Asked how = asked.get(path);
+              ConfigKeyRecorder.KeySpec how = asked.get(path);
               if (how != null) {
                 String type = how.type().isEmpty() ? "text" : how.type();
                 all.add(new Setting(path, type, how.fallback(), how.required(), text));
@@ -58,15 +58,15 @@ public final class SettingsReference {
    * Returns the keys that the configuration parser reads, indexed by their path below {@code
    * ssyncd}.
    */
-  static Map<String, AskedKeys.Asked> asked() {
-    AskedKeys keys = new AskedKeys();
-    Config file = ConfigFactory.parseString(EVERY_SECTION);
+  static Map<String, ConfigKeyRecorder.KeySpec> requestedKeys() {
+    ConfigKeyRecorder keys = new ConfigKeyRecorder();
+    Config file = ConfigFactory.parseString(SAMPLE_CONFIG);
     for (Kind kind : RecordKinds.all().keySet()) {
-      file = file.withValue("ssyncd." + kind.word(), every(kind));
+      file = file.withValue("ssyncd." + kind.word(), sampleSection(kind));
     }
-    SettingsFile.look(file.root(), keys);
-    Map<String, AskedKeys.Asked> asked = new java.util.TreeMap<>();
-    keys.keys().forEach((path, how) -> asked.put(path.replaceFirst("^ssyncd\\.", ""), how));
+    SettingsFile.recordRequestedKeys(file.root(), keys);
+    Map<String, ConfigKeyRecorder.KeySpec> asked = new java.util.TreeMap<>();
+    keys.leafKeys().forEach((path, how) -> asked.put(path.replaceFirst("^ssyncd\\.", ""), how));
     asked.remove("ssyncd");
     return asked;
   }
@@ -75,7 +75,7 @@ public final class SettingsReference {
    * Loads the resource {@code /ssyncd/KIND.conf} of a record kind. The resource lists each key of
    * that kind's section once, with a comment that describes the key.
    */
-  private static ConfigObject every(Kind kind) {
+  private static ConfigObject sampleSection(Kind kind) {
     return ConfigFactory.parseResources(
             SettingsReference.class,
             "/ssyncd/" + kind.word() + ".conf",
@@ -87,20 +87,21 @@ public final class SettingsReference {
    * Returns the description of each configuration key of a record kind, in the order of the kind's
    * resource file.
    */
-  static Map<String, String> texts(Kind kind) {
+  static Map<String, String> descriptions(Kind kind) {
     Map<String, String> texts = new LinkedHashMap<>();
-    texts(kind.word(), every(kind), texts);
+    collectDescriptions(kind.word(), sampleSection(kind), texts);
     return texts;
   }
 
-  private static void texts(String path, ConfigObject section, Map<String, String> texts) {
+  private static void collectDescriptions(
+      String path, ConfigObject section, Map<String, String> texts) {
     section.entrySet().stream()
         .sorted(Comparator.comparingInt(key -> key.getValue().origin().lineNumber()))
         .forEach(
             key -> {
               String its = path + "." + key.getKey();
               if (key.getValue() instanceof ConfigObject inner) {
-                texts(its, inner, texts);
+                collectDescriptions(its, inner, texts);
               } else {
                 texts.put(
                     its,
@@ -112,7 +113,7 @@ public final class SettingsReference {
   }
 
   /** Formats a duration in configuration file syntax, such as {@code 5 min}. */
-  static String text(java.time.Duration time) {
+  static String formatValue(java.time.Duration time) {
     long ms = time.toMillis();
     if (ms % 3_600_000 == 0 && ms > 0) {
       return ms / 3_600_000 + " h";
@@ -123,12 +124,12 @@ public final class SettingsReference {
   }
 
   /** Formats a size in configuration file syntax, such as {@code 16 MiB}. */
-  static String text(long bytes) {
+  static String formatValue(long bytes) {
     return bytes % (1024 * 1024) == 0 ? bytes / (1024 * 1024) + " MiB" : bytes + " bytes";
   }
 
   /** Lists the allowed values of an enum setting, in the form "one of a, b". */
-  static String words(Enum<?>[] constants) {
+  static String describeEnumValues(Enum<?>[] constants) {
     List<String> words = new ArrayList<>();
     for (Enum<?> constant : constants) {
       words.add(constant.name().toLowerCase(Locale.ROOT));

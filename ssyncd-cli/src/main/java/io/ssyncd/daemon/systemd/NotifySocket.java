@@ -19,7 +19,7 @@ final class NotifySocket implements Closeable {
   /**
    * A send can block, because systemd reads notifications one at a time and is busy during boot.
    */
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Duration SEND_TIMEOUT = Duration.ofSeconds(1);
 
   /**
    * Matches a socket path or an abstract socket name within the kernel's length limit ({@code
@@ -42,7 +42,7 @@ final class NotifySocket implements Closeable {
     boolean file = address.startsWith("/");
     this.address = new UnixSocketAddress(file ? address : "\0" + address.substring(1));
     this.channel = UnixDatagramChannel.open();
-    channel.setOption(UnixSocketOptions.SO_SNDTIMEO, (int) PATIENCE.toMillis());
+    channel.setOption(UnixSocketOptions.SO_SNDTIMEO, (int) SEND_TIMEOUT.toMillis());
   }
 
   /** Sends the {@code NAME=value} assignments in a single datagram. */

@@ -1,6 +1,6 @@
 /**
  * Reports the daemon's readiness, status and watchdog keep-alives to systemd ({@code sd_notify}).
- * Start with {@link Systemd}.
+ * Start with {@link SystemdNotifier}.
  */
 @NullMarked
 package io.ssyncd.daemon.systemd;

@@ -41,7 +41,7 @@ class SetupCheckTest {
   }
 
   @Test
-  void reportsLoopbackBesideAnotherHostAndAnAddressThatThisHostLacks() throws SettingsException {
+  void warnsAboutLoopbackWithRemoteMembersAndAboutNonLocalAddress() throws SettingsException {
     assertThat(findings("127.0.1.1", "203.0.113.2")).containsExactly("address-loopback lb1");
     assertThat(findings("203.0.113.1", "127.0.1.1"))
         .containsExactly("address-not-local lb1", "address-loopback lb2");
@@ -49,7 +49,7 @@ class SetupCheckTest {
   }
 
   @Test
-  void reportsASectionWithoutEnabledButNotAnExplicitFalse() throws SettingsException {
+  void warnsWhenSectionOmitsEnabledButNotWhenExplicitlyDisabled() throws SettingsException {
     assertThat(
             onLoopback("nft.maps = [\"inet shop clients\"], recent.tables = [\"_*\"]").warnings())
         .extracting(Warning::code)

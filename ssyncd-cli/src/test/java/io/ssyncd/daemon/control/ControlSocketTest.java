@@ -31,28 +31,28 @@ class ControlSocketTest {
   @TempDir Path dir;
 
   @Test
-  void aRequestIsAnsweredOnASocketOfTheStatedMode() throws Exception {
+  void servesRequestsOnSocketWithConfiguredPermissions() throws Exception {
     Path path = dir.resolve("own").resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-rw----");
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path.getParent())))
           .isEqualTo("rwxr-x---");
-      assertThat(ask(path, "{\"verb\":\"hello\"}\n"))
+      assertThat(sendRequest(path, "{\"verb\":\"hello\"}\n"))
           .isEqualTo("{\"exit\":0,\"result\":{\"verb\":\"hello\"}}\n");
     }
     assertThat(path).doesNotExist();
   }
 
   @Test
-  void othersAreAdmittedWithoutAnEndForThoseWhoAreThere() throws Exception {
+  void changingPermissionsKeepsExistingConnectionsOpen() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30));
         SocketChannel there = connect(path)) {
-      socket.admit(PosixFilePermissions.fromString("rw-------"), Optional.empty());
+      socket.updatePermissions(PosixFilePermissions.fromString("rw-------"), Optional.empty());
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-------");
-      assertThat(ask(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
       there.write(ByteBuffer.wrap("{}\n".getBytes(UTF_8)));
       assertThat(there.read(ByteBuffer.allocate(64))).isPositive();
     }
@@ -60,43 +60,43 @@ class ControlSocketTest {
 
   /** Who mistyped a group needs the socket to put that right. */
   @Test
-  void aGroupThatIsNotThereShutsNobodyOut() throws Exception {
+  void unknownGroupLeavesSocketPermissionsUnchanged() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
       assertThatThrownBy(
               () ->
-                  socket.admit(
+                  socket.updatePermissions(
                       PosixFilePermissions.fromString("rw-------"), Optional.of("no-such-group")))
           .hasCauseInstanceOf(UserPrincipalNotFoundException.class)
           .hasMessageContaining("no-such-group");
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-rw----");
-      assertThat(ask(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
     }
   }
 
   @Test
-  void badRequestsAreRefusedByName() throws Exception {
+  void rejectsMalformedRequestsWithSpecificError() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
-      assertThat(ask(path, "no json\n")).contains("\"exit\":64").contains("not valid JSON");
-      assertThat(ask(path, "[1]\n")).contains("\"exit\":64").contains("not a JSON object");
-      assertThat(ask(path, "x".repeat(ControlSocket.MAX_REQUEST_BYTES)))
+      assertThat(sendRequest(path, "no json\n")).contains("\"exit\":64").contains("not valid JSON");
+      assertThat(sendRequest(path, "[1]\n")).contains("\"exit\":64").contains("not a JSON object");
+      assertThat(sendRequest(path, "x".repeat(ControlSocket.MAX_REQUEST_BYTES)))
           .contains("\"exit\":64")
           .contains(ControlSocket.MAX_REQUEST_BYTES + " bytes");
-      assertThat(ask(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
     }
   }
 
   @Test
-  void oneConnectionTooManyIsToldToTryAgain() throws Exception {
+  void connectionBeyondLimitGetsTryAgain() throws Exception {
     Path path = dir.resolve("s.sock");
     List<SocketChannel> idle = new ArrayList<>();
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
       for (int i = 0; i < ControlSocket.MAX_CONNECTIONS; i++) {
         idle.add(connect(path));
       }
-      await().untilAsserted(() -> assertThat(ask(path, "{}\n")).contains("\"exit\":75"));
+      await().untilAsserted(() -> assertThat(sendRequest(path, "{}\n")).contains("\"exit\":75"));
     } finally {
       for (SocketChannel channel : idle) {
         channel.close();
@@ -106,7 +106,7 @@ class ControlSocketTest {
 
   /** Nobody closes a terminal with a watch in it before the next one is opened. */
   @Test
-  void theOldestAnswerThatLastsGivesWayToANewerClient() throws Exception {
+  void evictsOldestStreamingClientAtConnectionLimit() throws Exception {
     Path path = dir.resolve("s.sock");
     List<SocketChannel> watches = new ArrayList<>();
     try (ControlSocket socket =
@@ -116,8 +116,8 @@ class ControlSocketTest {
         watches.get(i).write(ByteBuffer.wrap("{\"verb\":\"watch\"}\n".getBytes(UTF_8)));
         assertThat(watches.get(i).read(ByteBuffer.allocate(64))).as("it is answered").isPositive();
       }
-      assertThat(ask(path, "{}\n")).contains("\"exit\":0");
-      assertThat(ask(path, "{}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(path, "{}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(path, "{}\n")).contains("\"exit\":0");
       ByteBuffer end = ByteBuffer.allocate(64);
       assertThat(watches.get(0).read(end)).isPositive();
       assertThat(UTF_8.decode(end.flip()).toString()).contains("\"exit\":75");
@@ -130,25 +130,25 @@ class ControlSocketTest {
     }
   }
 
-  private static void watch(ObjectNode request, Reply reply) throws IOException {
+  private static void watch(ObjectNode request, ControlResponse reply) throws IOException {
     if (request.has("verb")) {
       CountDownLatch end = new CountDownLatch(1);
-      reply.lasts(end::countDown);
-      reply.item(request);
+      reply.markLongLived(end::countDown);
+      reply.sendItem(request);
       reply.flush();
       try {
         end.await();
       } catch (InterruptedException e) {
         throw new IllegalStateException(e);
       }
-      reply.error(Exit.TRY_AGAIN, "a newer client");
+      reply.sendError(ExitCode.TRY_AGAIN, "a newer client");
     } else {
-      reply.result(Exit.OK, request);
+      reply.sendResult(ExitCode.OK, request);
     }
   }
 
   @Test
-  void aClientThatNeverSpeaksIsCutOff() throws Exception {
+  void disconnectsIdleClient() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofMillis(100));
         SocketChannel silent = connect(path)) {
@@ -157,7 +157,7 @@ class ControlSocketTest {
   }
 
   @Test
-  void halfRequestsDoNotKeepOperatorsOutForLong() throws Exception {
+  void incompleteRequestsTimeOutAndFreeTheirConnections() throws Exception {
     Path path = dir.resolve("s.sock");
     List<SocketChannel> half = new ArrayList<>();
     try (ControlSocket socket = socket(path, Duration.ofMillis(500), Duration.ofHours(1))) {
@@ -166,7 +166,7 @@ class ControlSocketTest {
         channel.write(ByteBuffer.wrap("{\"verb\":".getBytes(StandardCharsets.UTF_8)));
         half.add(channel);
       }
-      await().untilAsserted(() -> assertThat(ask(path, "{}\n")).contains("\"exit\":0"));
+      await().untilAsserted(() -> assertThat(sendRequest(path, "{}\n")).contains("\"exit\":0"));
       for (SocketChannel channel : half) {
         assertThat(channel.read(ByteBuffer.allocate(1))).isEqualTo(-1);
       }
@@ -178,25 +178,25 @@ class ControlSocketTest {
   }
 
   @Test
-  void whatADeadDaemonLeftIsReplaced() throws Exception {
+  void replacesStaleSocketFile() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ServerSocketChannel dead = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       dead.bind(UnixDomainSocketAddress.of(path));
     }
     assertThat(path).exists();
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
-      assertThat(ask(path, "{}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(path, "{}\n")).contains("\"exit\":0");
     }
   }
 
   @Test
-  void aSocketThatSomebodyRemovedIsMadeAnew() throws Exception {
+  void recreatesDeletedSocketFile() throws Exception {
     Path path = dir.resolve("own").resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofMillis(500))) {
       Files.delete(path);
       Files.delete(path.getParent());
       await().until(() -> Files.exists(path));
-      await().untilAsserted(() -> assertThat(ask(path, "{}\n")).contains("\"exit\":0"));
+      await().untilAsserted(() -> assertThat(sendRequest(path, "{}\n")).contains("\"exit\":0"));
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-rw----");
     }
@@ -206,7 +206,7 @@ class ControlSocketTest {
   /** The start waited for it without an end. */
   @Test
   @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-  void aDaemonThatHangsIsLeftAloneAndNotWaitedFor() throws Exception {
+  void startFailsPromptlyWhenHungDaemonOwnsTheSocket() throws Exception {
     Path path = dir.resolve("h.sock");
     UnixDomainSocketAddress address = UnixDomainSocketAddress.of(path);
     try (ServerSocketChannel hung = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
@@ -223,7 +223,7 @@ class ControlSocketTest {
   }
 
   @Test
-  void aDirectoryAFileAndALivingDaemonAreLeftAlone() throws Exception {
+  void doesNotReplaceDirectoryFileOrLiveSocket() throws Exception {
     Path directory = Files.createDirectory(dir.resolve("d.sock"));
     Path file = Files.writeString(dir.resolve("f.sock"), "precious");
     Path living = dir.resolve("l.sock");
@@ -233,13 +233,13 @@ class ControlSocketTest {
             .isInstanceOf(IOException.class)
             .hasMessageContaining(path.toString());
       }
-      assertThat(ask(living, "{}\n")).contains("\"exit\":0");
+      assertThat(sendRequest(living, "{}\n")).contains("\"exit\":0");
     }
     assertThat(file).hasContent("precious");
   }
 
   @Test
-  void whatIsNoSocketIsNotTakenForADeadDaemons() throws Exception {
+  void doesNotMistakeFifoForStaleSocket() throws Exception {
     Path pipe = dir.resolve("p.sock");
     assertThat(new ProcessBuilder("mkfifo", pipe.toString()).start().waitFor()).isZero();
     assertThatThrownBy(() -> socket(pipe, Duration.ofSeconds(30)))
@@ -249,17 +249,17 @@ class ControlSocketTest {
   }
 
   @Test
-  void aClientThatHasEnoughSaysSoBehindItsRequest() throws Exception {
+  void clientStopsStreamingBySendingNewlineAfterRequest() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket =
             socket(
                 path,
                 (request, reply) -> {
-                  assertThat(reply.isEnough()).isFalse();
-                  reply.item(request);
+                  assertThat(reply.isStopRequested()).isFalse();
+                  reply.sendItem(request);
                   reply.flush();
-                  await().until(reply::isEnough);
-                  reply.result(Exit.OK, request);
+                  await().until(reply::isStopRequested);
+                  reply.sendResult(ExitCode.OK, request);
                 },
                 Duration.ofSeconds(30),
                 Duration.ofSeconds(30));
@@ -274,28 +274,28 @@ class ControlSocketTest {
   }
 
   /** A socket whose every answer is the request. */
-  private static ControlSocket socket(Path path, Duration patience) throws IOException {
-    return socket(path, patience, patience);
+  private static ControlSocket socket(Path path, Duration timeout) throws IOException {
+    return socket(path, timeout, timeout);
   }
 
-  private static ControlSocket socket(Path path, Duration requestPatience, Duration patience)
+  private static ControlSocket socket(Path path, Duration requestTimeout, Duration timeout)
       throws IOException {
     return socket(
-        path, (request, reply) -> reply.result(Exit.OK, request), requestPatience, patience);
+        path, (request, reply) -> reply.sendResult(ExitCode.OK, request), requestTimeout, timeout);
   }
 
   private static ControlSocket socket(
-      Path path, Requests requests, Duration requestPatience, Duration patience)
+      Path path, ControlRequestDispatcher requests, Duration requestTimeout, Duration timeout)
       throws IOException {
     ControlSocket socket =
         new ControlSocket(
-            Role.GROUP,
+            ControlAccessRole.GROUP,
             path,
             PosixFilePermissions.fromString("rw-rw----"),
             Optional.empty(),
             requests,
-            requestPatience,
-            patience);
+            requestTimeout,
+            timeout);
     socket.start();
     return socket;
   }
@@ -306,7 +306,7 @@ class ControlSocketTest {
     return channel;
   }
 
-  private static String ask(Path path, String request) throws IOException {
+  private static String sendRequest(Path path, String request) throws IOException {
     try (SocketChannel channel = connect(path)) {
       ByteBuffer out = ByteBuffer.wrap(request.getBytes(StandardCharsets.UTF_8));
       while (out.hasRemaining()) {

@@ -35,7 +35,7 @@ import java.util.function.Predicate;
 
 /** A farm whose process has these sessions and takes all that is written. */
 final class TestFarm implements EndpointFactory, Endpoint, SessionSource, SessionSink {
-  private final TestPlaces places = new TestPlaces();
+  private final FakeLocalRecordView places = new FakeLocalRecordView();
   private final List<HttpSession> sessions;
   private final Predicate<SessionKey> secret;
 
@@ -133,22 +133,22 @@ final class TestFarm implements EndpointFactory, Endpoint, SessionSource, Sessio
 
   @Override
   public Fields identityOf(SessionKey key) {
-    return TestPlaces.KINDS.get(0).identityOf(key);
+    return FakeLocalRecordView.KINDS.get(0).identityOf(key);
   }
 
   @Override
   public Fields valuesOf(SessionRecord record) {
-    return TestPlaces.KINDS.get(0).valuesOf(record);
+    return FakeLocalRecordView.KINDS.get(0).valuesOf(record);
   }
 
   @Override
   public Fields partOf(SessionKey key) {
-    return TestPlaces.KINDS.get(0).partOf(key);
+    return FakeLocalRecordView.KINDS.get(0).partOf(key);
   }
 
   @Override
   public Fields targetOf(SessionRecord record) {
-    return TestPlaces.KINDS.get(0).targetOf(record);
+    return FakeLocalRecordView.KINDS.get(0).targetOf(record);
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.files;
 
-import static io.ssyncd.daemon.files.StandInSets.directory;
-import static io.ssyncd.daemon.files.StandInSets.version;
+import static io.ssyncd.daemon.files.FakeFileSets.directory;
+import static io.ssyncd.daemon.files.FakeFileSets.version;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,18 +9,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.Access;
-import io.ssyncd.daemon.control.Exit;
-import io.ssyncd.daemon.control.Heard;
+import io.ssyncd.daemon.control.ControlAccessRole;
+import io.ssyncd.daemon.control.ControlClientCredentials;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.daemon.control.NotPermittedException;
-import io.ssyncd.daemon.control.Role;
+import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.files.Dismissal;
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetStatus.MemberCopyStatus;
+import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.SetStatus.MemberTree;
-import io.ssyncd.files.SetVersion.State;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,19 +35,23 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What operators are answered, whatever is behind it. */
 class FilesVerbsTest {
-  private static final Access ROOT = new Access(System.getProperty("user.name"), Role.SECRETS);
-  private static final Access SECRETS = new Access("54321", Role.SECRETS);
-  private static final Access OPERATOR = new Access("54321", Role.GROUP);
-  private static final Access VIEWER = new Access("54321", Role.VIEWERS);
+  private static final ControlClientCredentials ROOT =
+      new ControlClientCredentials(System.getProperty("user.name"), ControlAccessRole.SECRETS);
+  private static final ControlClientCredentials SECRETS =
+      new ControlClientCredentials("54321", ControlAccessRole.SECRETS);
+  private static final ControlClientCredentials OPERATOR =
+      new ControlClientCredentials("54321", ControlAccessRole.GROUP);
+  private static final ControlClientCredentials VIEWER =
+      new ControlClientCredentials("54321", ControlAccessRole.VIEWERS);
 
   @TempDir Path dir;
-  private StandInSets sets;
-  private FilesPart part;
+  private FakeFileSets sets;
+  private FileSetServicePart part;
 
   @BeforeEach
   void open() throws IOException {
-    sets = new StandInSets(open(Files.createDirectory(dir.resolve("web"))));
-    part = new FilesPart(sets);
+    sets = new FakeFileSets(open(Files.createDirectory(dir.resolve("web"))));
+    part = new FileSetServicePart(sets);
   }
 
   /** JUnit's directories are for their owner alone, which a tree's modes would not show. */
@@ -66,38 +70,39 @@ class FilesVerbsTest {
     return request;
   }
 
-  private Heard ask(Access who, String verb, ObjectNode request) throws Exception {
-    Heard heard = new Heard(who);
-    part.verbs().get(verb).answer(request, heard);
+  private RecordingReply ask(ControlClientCredentials who, String verb, ObjectNode request)
+      throws Exception {
+    RecordingReply heard = new RecordingReply(who);
+    part.controlHandlers().get(verb).handle(request, heard);
     return heard;
   }
 
   @Test
-  void aSetThatThereIsNotIsRefusedByName() throws Exception {
+  void rejectsUnknownFileSetAndListsKnownOnes() throws Exception {
     for (String verb : List.of("files-write", "files-restore", "files-diff", "files-history")) {
-      Heard heard = ask(ROOT, verb, request("set", "wbe"));
-      assertThat(heard.exit).as(verb).isEqualTo(Exit.REFUSED);
+      RecordingReply heard = ask(ROOT, verb, request("set", "wbe"));
+      assertThat(heard.exit).as(verb).isEqualTo(ExitCode.REFUSED);
       assertThat(heard.error).as(verb).containsSubsequence("wbe", "web");
     }
-    assertThat(ask(ROOT, "files-status", request("set", "wbe")).exit).isEqualTo(Exit.REFUSED);
-    assertThat(sets.asked).isEmpty();
+    assertThat(ask(ROOT, "files-status", request("set", "wbe")).exit).isEqualTo(ExitCode.REFUSED);
+    assertThat(sets.receivedCalls).isEmpty();
   }
 
   @Test
-  void whatBecameOfAVersionIsToldWithItsExitCode() throws Exception {
+  void mapsPublishResultToExitCode() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
-    sets.end = CompletableFuture.completedFuture(version(9, 7, State.PROVEN, null));
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.PROVEN, null));
     assertThat(written()).isEqualTo("0 live");
-    sets.end = CompletableFuture.completedFuture(version(7, 0, State.PROVEN, null));
+    sets.nextResult = CompletableFuture.completedFuture(version(7, 0, State.PROVEN, null));
     assertThat(written()).isEqualTo("0 unchanged");
-    sets.end = CompletableFuture.completedFuture(version(9, 7, State.BACK, "lb2: no"));
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.BACK, "lb2: no"));
     assertThat(written()).isEqualTo("65 back");
-    sets.end = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, "lb2: no"));
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, "lb2: no"));
     assertThat(written()).isEqualTo("65 dropped");
     assertThat(written("dryRun")).isEqualTo("65 dropped");
-    sets.end = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, null));
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, null));
     assertThat(written("dryRun")).isEqualTo("0 dry-run");
-    assertThat(sets.asked).last().isEqualTo("publish web Optional.empty  true false");
+    assertThat(sets.receivedCalls).last().isEqualTo("publish web Optional.empty  true false");
   }
 
   @Test
@@ -106,54 +111,54 @@ class FilesVerbsTest {
     assertThat(ask(OPERATOR, "files-dismiss", request()).exit).isZero();
 
     sets.dismissals = List.of(new Dismissal("lb1", 2, null), new Dismissal("lb2", 1, "down"));
-    Heard heard = ask(OPERATOR, "files-dismiss", request());
-    assertThat(heard.exit).isEqualTo(Exit.TRY_AGAIN);
+    RecordingReply heard = ask(OPERATOR, "files-dismiss", request());
+    assertThat(heard.exit).isEqualTo(ExitCode.TRY_AGAIN);
     assertThat(heard.result.at("/members/1/error").asText()).isEqualTo("down");
   }
 
   private String written(String... flags) throws Exception {
     ObjectNode request = request();
     List.of(flags).forEach(flag -> request.put(flag, true));
-    Heard heard = ask(OPERATOR, "files-write", request);
+    RecordingReply heard = ask(OPERATOR, "files-write", request);
     return heard.exit + " " + heard.result.path("result").asText();
   }
 
   @Test
-  void whoIsRefusedHearsTheWordsAndWhoComesSecondTriesAgain() throws Exception {
-    sets.end =
+  void failedCheckIsPermanentErrorButConflictIsRetryable() throws Exception {
+    sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(RefusedException.Reason.CHECK, "lb2: line 7: no such backend"));
-    Heard refused = ask(ROOT, "files-write", request());
-    assertThat(refused.exit).isEqualTo(Exit.REFUSED);
+    RecordingReply refused = ask(ROOT, "files-write", request());
+    assertThat(refused.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(refused.error).isEqualTo("lb2: line 7: no such backend");
 
-    sets.end =
+    sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(RefusedException.Reason.CONFLICT, "version 9 of lb2 came first"));
-    assertThat(ask(ROOT, "files-write", request()).exit).isEqualTo(Exit.TRY_AGAIN);
-    sets.end =
+    assertThat(ask(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
+    sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(RefusedException.Reason.BUSY, "a.pem is still being written"));
-    assertThat(ask(ROOT, "files-write", request()).exit).isEqualTo(Exit.TRY_AGAIN);
+    assertThat(ask(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
 
-    sets.end = CompletableFuture.failedFuture(new LogUnavailableException("no majority"));
+    sets.nextResult = CompletableFuture.failedFuture(new LogUnavailableException("no majority"));
     assertThatThrownBy(() -> ask(ROOT, "files-write", request()))
         .isInstanceOf(LogUnavailableException.class);
   }
 
   @Test
-  void whoWaitsIsToldWhomFor() throws Exception {
+  void publishProgressNamesPendingMembers() throws Exception {
     sets.coming = version(9, 7, State.STAGED, null);
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "fetches 3 files"));
-    Heard heard =
-        new Heard(ROOT) {
+    RecordingReply heard =
+        new RecordingReply(ROOT) {
           @Override
-          public void item(JsonNode item) {
-            super.item(item);
-            sets.end.complete(version(9, 7, State.PROVEN, null));
+          public void sendItem(JsonNode item) {
+            super.sendItem(item);
+            sets.nextResult.complete(version(9, 7, State.PROVEN, null));
           }
         };
-    part.verbs().get("files-write").answer(request(), heard);
+    part.controlHandlers().get("files-write").handle(request(), heard);
 
     assertThat(heard.items.get(0).path("step").asText())
         .containsSubsequence("checking", "lb2", "3 files");
@@ -162,25 +167,26 @@ class FilesVerbsTest {
 
   /** The daemon would read it with its own rights, and members run by what stands there. */
   @Test
-  void anotherDirectoryIsRootsToPublish() throws Exception {
-    sets.end = CompletableFuture.completedFuture(version(9, 0, State.PROVEN, null));
+  void onlyRootMayPublishFromAnotherDirectory() throws Exception {
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 0, State.PROVEN, null));
     String from = Files.createDirectory(dir.resolve("new")).toString();
-    for (Access who : List.of(SECRETS, OPERATOR)) {
+    for (ControlClientCredentials who : List.of(SECRETS, OPERATOR)) {
       assertThatThrownBy(() -> ask(who, "files-write", request("from", from)))
           .isInstanceOf(NotPermittedException.class);
     }
-    assertThat(sets.asked).isEmpty();
+    assertThat(sets.receivedCalls).isEmpty();
     assertThat(ask(ROOT, "files-write", request("from", from)).exit).isZero();
-    assertThat(sets.asked).containsExactly("publish web Optional[" + from + "]  false false");
-    Heard hidden = ask(ROOT, "files-write", request("from", from + "er"));
-    assertThat(hidden.exit).isEqualTo(Exit.REFUSED);
+    assertThat(sets.receivedCalls)
+        .containsExactly("publish web Optional[" + from + "]  false false");
+    RecordingReply hidden = ask(ROOT, "files-write", request("from", from + "er"));
+    assertThat(hidden.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(hidden.error).contains(from + "er", "/home");
     assertThatThrownBy(() -> ask(ROOT, "files-write", request("from", "new")))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void linesAreShownToThoseWhoMayReadTheFile() throws Exception {
+  void diffShowsContentOnlyToCallersWhoMayReadTheFile() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put(
         "7",
@@ -208,14 +214,14 @@ class FilesVerbsTest {
     assertThat(shown(SECRETS, false)).containsExactly("all", "group");
     assertThat(shown(ROOT, false)).containsExactly("all", "group");
     assertThat(shown(ROOT, true)).hasSize(5);
-    for (Access who : List.of(VIEWER, OPERATOR, SECRETS)) {
+    for (ControlClientCredentials who : List.of(VIEWER, OPERATOR, SECRETS)) {
       assertThatThrownBy(() -> shown(who, true)).isInstanceOf(NotPermittedException.class);
     }
   }
 
-  private List<String> shown(Access who, boolean reveal) throws Exception {
-    Heard heard = ask(who, "files-diff", request().put("reveal", reveal));
-    assertThat(heard.exit).isEqualTo(Exit.REFUSED);
+  private List<String> shown(ControlClientCredentials who, boolean reveal) throws Exception {
+    RecordingReply heard = ask(who, "files-diff", request().put("reveal", reveal));
+    assertThat(heard.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(heard.result.path("files")).hasSize(5);
     return heard.result.path("files").findParents("lines").stream()
         .map(file -> file.path("path").asText())
@@ -223,7 +229,7 @@ class FilesVerbsTest {
   }
 
   @Test
-  void whatCannotBeShownIsNamed() throws Exception {
+  void diffMarksBinaryAndLargeFilesAsHidden() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("gone", 0644, "x\n"))));
     sets.trees.put(
@@ -244,7 +250,7 @@ class FilesVerbsTest {
 
   /** What is not published yet is in no version, and so in no member's store. */
   @Test
-  void anEditOfThisHostIsReadWhereItIs() throws Exception {
+  void diffReadsUnpublishedEditsFromLiveDirectory() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("a", 0644, "old\n"))));
     sets.trees.put(
@@ -262,17 +268,17 @@ class FilesVerbsTest {
   }
 
   @Test
-  void equalTreesDifferInNothingNorDoTimes() throws Exception {
+  void diffOfIdenticalTreesReportsEqual() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("a", 0644, "x"))));
     sets.trees.put("", new Manifest(List.of(sets.file("a", 0644, "x"))));
-    Heard heard = ask(VIEWER, "files-diff", request());
+    RecordingReply heard = ask(VIEWER, "files-diff", request());
     assertThat(heard.exit).isZero();
     assertThat(heard.result.path("result").asText()).isEqualTo("equal");
   }
 
   @Test
-  void theHistoryOfAFileHasTheVersionsThatChangedIt() throws Exception {
+  void fileHistoryListsOnlyVersionsThatChangedTheFile() throws Exception {
     sets.history.add(version(9, 8, State.PROVEN, null));
     sets.history.add(version(8, 7, State.PROVEN, null));
     sets.history.add(version(7, 3, State.PROVEN, null));
@@ -286,7 +292,8 @@ class FilesVerbsTest {
     assertThat(numbers("")).containsExactly("9", "8", "7");
     assertThat(numbers("a")).containsExactly("9", "7");
     assertThat(numbers("b")).containsExactly("8", "7");
-    assertThat(ask(VIEWER, "files-history", request("path", "c")).exit).isEqualTo(Exit.NOT_FOUND);
+    assertThat(ask(VIEWER, "files-history", request("path", "c")).exit)
+        .isEqualTo(ExitCode.NOT_FOUND);
   }
 
   private List<String> numbers(String path) throws Exception {
@@ -296,28 +303,28 @@ class FilesVerbsTest {
         .findValuesAsText("number");
   }
 
-  private static MemberTree member(String name, boolean equal, String text) {
-    return new MemberTree(name, true, 7, StandInSets.MANIFEST, equal, 0, text);
+  private static MemberCopyStatus member(String name, boolean equal, String text) {
+    return new MemberCopyStatus(name, true, 7, FakeFileSets.MANIFEST, equal, 0, text);
   }
 
   @Test
-  void equalMeansThatAVersionIsHeldByAllOfThem() throws Exception {
+  void statusSucceedsOnlyWhenAllMembersHoldCurrentVersion() throws Exception {
     sets.members = List.of(member("lb1", true, ""), member("lb2", true, ""));
     assertThat(ask(VIEWER, "files-status", request()).exit).as("no version").isEqualTo(65);
     sets.current = version(7, 0, State.PROVEN, null);
     assertThat(ask(VIEWER, "files-status", request()).exit).isZero();
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "its check: no"));
     assertThat(ask(VIEWER, "files-status", request()).exit).isEqualTo(65);
-    assertThat(part.overview().path(0).path("apart").toString()).isEqualTo("[\"lb2\"]");
-    assertThat(part.overview().toString()).as("everybody may see it").doesNotContain("check");
+    assertThat(part.statusJson().path(0).path("apart").toString()).isEqualTo("[\"lb2\"]");
+    assertThat(part.statusJson().toString()).as("everybody may see it").doesNotContain("check");
 
-    assertThat(sets.asked).isEmpty();
+    assertThat(sets.receivedCalls).isEmpty();
     ask(VIEWER, "files-status", request().put("verify", true));
-    assertThat(sets.asked).containsExactly("verify web");
+    assertThat(sets.receivedCalls).containsExactly("verify web");
   }
 
   @Test
-  void aReloadTakesAllButWhereItIsAndWhoHoldsIt() throws Exception {
+  void reloadAppliesAllFileSetSettingsExceptPathAndMembers() throws Exception {
     FileSet before = sets.set;
     FileSet next =
         new FileSet(
@@ -330,23 +337,24 @@ class FilesVerbsTest {
             List.of("x"),
             Duration.ofSeconds(2),
             3);
-    part.exchange(before, List.of(next));
+    part.reconfigure(before, List.of(next));
     assertThat(sets.set.path()).isEqualTo(before.path());
     assertThat(sets.set.members()).isEqualTo(before.members());
     assertThat(sets.set.check()).containsExactly("/bin/true");
     assertThat(sets.set.keep()).isEqualTo(3);
 
-    assertThatThrownBy(() -> part.exchange(before, List.of()))
+    assertThatThrownBy(() -> part.reconfigure(before, List.of()))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("restart");
   }
 
   @Test
-  void whoHasNoSetsIsToldHowToHaveOne() throws Exception {
-    assertThat(NoSets.verbs()).containsOnlyKeys(part.verbs().keySet());
-    Heard heard = new Heard(VIEWER);
-    NoSets.verbs().get("files-status").answer(request(), heard);
-    assertThat(heard.exit).isEqualTo(Exit.CONFIGURATION);
+  void explainsConfigurationWhenNoFileSetsExist() throws Exception {
+    assertThat(NoFileSetsHandler.handlersByName())
+        .containsOnlyKeys(part.controlHandlers().keySet());
+    RecordingReply heard = new RecordingReply(VIEWER);
+    NoFileSetsHandler.handlersByName().get("files-status").handle(request(), heard);
+    assertThat(heard.exit).isEqualTo(ExitCode.CONFIGURATION);
     assertThat(heard.error).contains("ssyncd.files.sets.NAME");
   }
 }

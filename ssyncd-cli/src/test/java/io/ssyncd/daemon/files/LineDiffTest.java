@@ -15,7 +15,7 @@ class LineDiffTest {
   }
 
   @Test
-  void aChangeStandsAmongTheLinesAroundIt() {
+  void showsThreeContextLinesAroundAChange() {
     assertThat(LineDiff.of(lines(1, 20), lines(1, 9) + "ten\n" + lines(11, 20)))
         .containsExactly("@@ line 7", " 7", " 8", " 9", "-10", "+ten", " 11", " 12", " 13");
     assertThat(LineDiff.of(lines(1, 3), lines(1, 3))).isEmpty();
@@ -25,7 +25,7 @@ class LineDiffTest {
   }
 
   @Test
-  void changesThatAreFarApartAreApart() {
+  void distantChangesGetSeparateHunks() {
     String after = "zero\n" + lines(1, 20).replace("20\n", "");
     assertThat(LineDiff.of(lines(1, 20), after))
         .containsExactly(
@@ -34,7 +34,7 @@ class LineDiffTest {
 
   /** Whatever is told of one text makes the other of it. */
   @Test
-  void oneTextAndTheDifferenceMakeTheOther() {
+  void applyingDiffToOldTextYieldsNewText() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int round = 0; round < 200; round++) {
@@ -78,7 +78,7 @@ class LineDiffTest {
 
   /** Bounded: it would take a table of 10^10 cells. */
   @Test
-  void veryDifferentTextsAreToldAsOneReplacedByTheOther() {
+  void largeUnrelatedTextsFallBackToFullReplacement() {
     List<String> diff = LineDiff.of(lines(1, 100_000), lines(200_000, 300_000));
     assertThat(diff).hasSize(1 + 100_000 + 100_001);
   }

@@ -18,12 +18,12 @@ import org.junit.jupiter.api.Test;
 
 class LegacyCollectorTest {
   @Test
-  void nothingIsScrapedWhereNothingIsDoneForAnOldPair() {
+  void exportsNoMetricsWithoutImportOrLegacyBackups() {
     assertThat(new LegacyCollector(Optional::empty, Optional::empty).collect()).isEmpty();
   }
 
   @Test
-  void everyCountOfAnImportAndOfOldBackupsIsScraped() {
+  void exportsAllImportAndLegacyBackupMetrics() {
     SortedMap<Kind, ImportReport.Counts> counts = new TreeMap<>();
     counts.put(
         Kind.HTTP,

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class MetricsServerTest {
   @Test
-  void aNameThatNobodyKnowsDoesNotOpenThePortOnAllAddresses() {
+  void unresolvedHostFailsInsteadOfBindingAllAddresses() {
     InetSocketAddress unknown = InetSocketAddress.createUnresolved("no-such-host.invalid", 0);
     StatusPage page = new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of);
     assertThatThrownBy(
@@ -23,8 +23,8 @@ class MetricsServerTest {
   }
 
   @Test
-  void whatTheLogCountsIsScraped() {
-    var counted = new LogCollector(() -> Map.of("net_tls_failures", 3L)).collect().get(0);
+  void exportsRaftLogCounters() {
+    var counted = new RaftEventCollector(() -> Map.of("net_tls_failures", 3L)).collect().get(0);
 
     assertThat(counted.getMetadata().getPrometheusName()).isEqualTo("ssyncd_log_events");
     assertThat(counted.getDataPoints())

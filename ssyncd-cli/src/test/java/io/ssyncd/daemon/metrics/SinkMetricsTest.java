@@ -32,7 +32,7 @@ class SinkMetricsTest {
   private static final Instant AT = Instant.ofEpochSecond(1_795_230_000);
 
   @Test
-  void aSinkIsScrapedWithItsStateAndWhatItsLastWriteDid() throws Exception {
+  void exportsSinkStateAndResultOfLastWrite() throws Exception {
     ScopeReport report =
         new ScopeReport.Tally(Scope.farm("shop"))
             .applied(7)
@@ -65,7 +65,7 @@ class SinkMetricsTest {
   }
 
   @Test
-  void aSinkThatWasNeverWrittenHasNoLastWrite() throws Exception {
+  void omitsLastWriteMetricsBeforeFirstWrite() throws Exception {
     List<String> lines = scraped(new SinkStatus("IDLE", AT, null, List.of(), null, 0, 0));
 
     assertThat(lines)

@@ -61,7 +61,7 @@ class StatusPageTest {
   }
 
   @Test
-  void thePageIsOneDocumentThatMayRunNothingElse() throws IOException {
+  void pageIsSelfContainedWithStrictContentSecurityPolicy() throws IOException {
     String answer = ask("GET /", "Host: lb1:7780");
 
     assertThat(answer)
@@ -76,13 +76,13 @@ class StatusPageTest {
 
   /** As before there was a status page: checks of some load balancers ask for any path. */
   @Test
-  void otherPathsAreAnsweredToo() throws IOException {
+  void respondsWith200ToUnknownPaths() throws IOException {
     assertThat(ask("GET /is/it/up", "Host: lb1")).startsWith("HTTP/1.1 200 ");
     assertThat(ask("GET /-/healthy", "Host: lb1")).contains("Exporter is healthy.");
   }
 
   @Test
-  void itsDataIsForWhoNamesThisHost() throws IOException {
+  void servesStatusJsonForLocalHostHeader() throws IOException {
     assertThat(ask("GET /status.json", "Host: 127.0.0.1:7780"))
         .startsWith("HTTP/1.1 200 ")
         .contains("\r\n\r\n{\"node\":\"<b>\"")
@@ -96,7 +96,7 @@ class StatusPageTest {
 
   /** An open page learns from it that the daemon has another one by now. */
   @Test
-  void itsDataNamesTheEditionOfThePage() throws IOException {
+  void statusJsonIncludesThePageVersion() throws IOException {
     Matcher edition = Pattern.compile("data-page=\"([^\"]+)\"").matcher(ask("GET /", "Host: lb1"));
 
     assertThat(edition.find()).isTrue();
@@ -105,7 +105,7 @@ class StatusPageTest {
   }
 
   @Test
-  void aSiteWhoseNameLeadsHereReadsNothing() throws IOException {
+  void rejectsJsonRequestsWithForeignHostHeader() throws IOException {
     for (String document : new String[] {"status.json", "hour.json", "day.json"}) {
       assertThat(ask("GET /" + document, "Host: evil.example:7780"))
           .startsWith("HTTP/1.1 403 ")
@@ -115,8 +115,8 @@ class StatusPageTest {
   }
 
   @Test
-  void curvesBeginWithTheFirstLook() throws IOException {
-    page.look();
+  void historyStartsWithTheFirstSample() throws IOException {
+    page.takeSample();
 
     assertThat(ask("GET /hour.json", "Host: lb1"))
         .contains("\"stepMs\":20000", "{\"path\":[\"http\",\"shop\"],\"values\":[7]}");
@@ -124,7 +124,7 @@ class StatusPageTest {
   }
 
   @Test
-  void aHeadHasNoBodyAndAPackedOneIsSmaller() throws IOException {
+  void headResponseHasNoBodyAndGzipReducesLength() throws IOException {
     String plain = ask("HEAD /", "Host: lb1");
     String packed = ask("HEAD /", "Host: lb1", "Accept-Encoding: gzip, br");
 

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.pair;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.node.Warning;
@@ -44,7 +44,7 @@ class PairOptionsTest {
     all[args.length + 2] = "--socket";
     all[args.length + 3] = dir.resolve("s.sock").toString();
     PairOptions options = options(all);
-    assertThat(options.wanted()).isTrue();
+    assertThat(options.isPairModeRequested()).isTrue();
     return options;
   }
 
@@ -66,66 +66,67 @@ class PairOptionsTest {
     "-M --bind x:y:z:0, --bind",
     "-M --pound-config /etc/x.cfg, farm's name",
   })
-  void whatDoesNotGoTogetherIsAnErrorOfUsage(String line, String text) {
+  void invalidFlagCombinationsAreUsageErrors(String line, String text) {
     assertThatExceptionOfType(ParameterException.class)
-        .isThrownBy(() -> options(line.split(" ")).wanted())
+        .isThrownBy(() -> options(line.split(" ")).isPairModeRequested())
         .withMessageContaining(text);
   }
 
   @Test
-  void withoutAnyNoPairIsWanted() {
-    assertThat(options().wanted()).isFalse();
+  void pairModeIsOffWithoutPairFlags() {
+    assertThat(options().isPairModeRequested()).isFalse();
   }
 
   @Test
-  void aBackupHasToKnowItsMaster() {
+  void backupRequiresMasterAddress() {
     assertThatExceptionOfType(ParameterException.class)
-        .isThrownBy(() -> PairNode.of(pair("-B")))
+        .isThrownBy(() -> PairMemberConfig.of(pair("-B")))
         .withMessageContaining("-B requires -a");
   }
 
   @Test
-  void betweenHostsAKeyIsNeededOrSaidNotToBe() throws Exception {
-    assertThatExceptionOfType(StartRefused.class)
-        .isThrownBy(() -> PairNode.of(pair("-M", "-p", "9999")))
+  void nonLoopbackAddressRequiresKeyFileOrInsecureFlag() throws Exception {
+    assertThatExceptionOfType(PairStartupException.class)
+        .isThrownBy(() -> PairMemberConfig.of(pair("-M", "-p", "9999")))
         .withMessageContaining("--key-file")
         .withMessageContaining("0.0.0.0:9999")
-        .satisfies(e -> assertThat(e.exit()).isEqualTo(Exit.CONFIGURATION));
-    assertThatExceptionOfType(StartRefused.class)
-        .isThrownBy(() -> PairNode.of(pair("-M", "--bind", "10.1.2.3")))
+        .satisfies(e -> assertThat(e.exitCode()).isEqualTo(ExitCode.CONFIGURATION));
+    assertThatExceptionOfType(PairStartupException.class)
+        .isThrownBy(() -> PairMemberConfig.of(pair("-M", "--bind", "10.1.2.3")))
         .withMessageContaining("--insecure");
-    assertThat(PairNode.of(pair("-M", "--key-file", key().toString())).key()).isPresent();
-    assertThat(PairNode.of(pair("-M", "--insecure")).key()).isEmpty();
-    assertThat(PairNode.of(pair("-B", "-a", "127.0.0.1", "--bind", "127.0.0.2")).key()).isEmpty();
+    assertThat(PairMemberConfig.of(pair("-M", "--key-file", key().toString())).key()).isPresent();
+    assertThat(PairMemberConfig.of(pair("-M", "--insecure")).key()).isEmpty();
+    assertThat(PairMemberConfig.of(pair("-B", "-a", "127.0.0.1", "--bind", "127.0.0.2")).key())
+        .isEmpty();
   }
 
   @Test
   void aKeyThatOthersCanReadIsRefused() throws Exception {
     Path open = key();
     var unused = Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rw-r--r--"));
-    assertThatExceptionOfType(StartRefused.class)
-        .isThrownBy(() -> PairNode.of(pair("-M", "--key-file", open.toString())))
+    assertThatExceptionOfType(PairStartupException.class)
+        .isThrownBy(() -> PairMemberConfig.of(pair("-M", "--key-file", open.toString())))
         .withMessageContaining("chmod 600");
   }
 
   @Test
-  void aBackupListensWhereItsMasterCanBeReachedAndAtTheSamePort() throws Exception {
-    PairNode node = PairNode.of(pair("-B", "-a", "127.9.9.9", "-p", "9998"));
-    assertThat(node.own()).isEqualTo(new MemberAddress("127.0.0.1", 9998, false));
+  void backupListensOnAddressRoutedToMasterAndSamePort() throws Exception {
+    PairMemberConfig node = PairMemberConfig.of(pair("-B", "-a", "127.9.9.9", "-p", "9998"));
+    assertThat(node.ownAddress()).isEqualTo(new MemberAddress("127.0.0.1", 9998, false));
     assertThat(node.master()).contains(new MemberAddress("127.9.9.9", 9998, false));
   }
 
   @Test
-  void twoNodesNeedTwoAddresses() {
-    assertThatExceptionOfType(StartRefused.class)
-        .isThrownBy(() -> PairNode.of(pair("-B", "-a", "127.0.0.1")))
+  void rejectsBackupWithSameAddressAsMaster() {
+    assertThatExceptionOfType(PairStartupException.class)
+        .isThrownBy(() -> PairMemberConfig.of(pair("-B", "-a", "127.0.0.1")))
         .withMessageContaining("--bind 127.0.0.2");
   }
 
   @Test
-  void aMasterThatNobodyWasNamedToListensEverywhereAndSaysSo() throws Exception {
-    PairNode node = PairNode.of(pair("-M", "--insecure", "-p", "9999"));
-    assertThat(node.own()).isEqualTo(new MemberAddress("0.0.0.0", 9999, false));
+  void masterWithoutPeerListensOnAllAddressesAndWarns() throws Exception {
+    PairMemberConfig node = PairMemberConfig.of(pair("-M", "--insecure", "-p", "9999"));
+    assertThat(node.ownAddress()).isEqualTo(new MemberAddress("0.0.0.0", 9999, false));
     Settings settings = node.backupSettings("pair-1", "lb1", new TreeMap<>());
     assertThat(settings.warnings())
         .extracting(Warning::code)
@@ -138,25 +139,26 @@ class PairOptionsTest {
 
   /** A promotion script says {@code ssyncd -d -M -p 9999} and no more. */
   @Test
-  void whatWasSaidOnceIsKnownAtTheNextStart() throws Exception {
-    PairNode first =
-        PairNode.of(pair("-B", "-a", "127.0.0.7", "-p", "9999", "--key-file", key().toString()));
-    first.memory().write(dir.resolve("data"));
+  void reusesSavedOptionsAtNextStart() throws Exception {
+    PairMemberConfig first =
+        PairMemberConfig.of(
+            pair("-B", "-a", "127.0.0.7", "-p", "9999", "--key-file", key().toString()));
+    first.savedOptions().write(dir.resolve("data"));
 
-    PairNode next = PairNode.of(pair("-M", "-p", "9999"));
+    PairMemberConfig next = PairMemberConfig.of(pair("-M", "-p", "9999"));
     assertThat(next.key()).isPresent();
-    assertThat(PairNode.of(pair("-B")).master())
+    assertThat(PairMemberConfig.of(pair("-B")).master())
         .contains(new MemberAddress("127.0.0.7", 9999, false));
-    assertThat(next.memory().keyFile()).contains(dir.resolve("key"));
+    assertThat(next.savedOptions().keyFile()).contains(dir.resolve("key"));
   }
 
   @Test
-  void whatIsRememberedComesBackAsItWas() throws Exception {
+  void savedOptionsRoundTripAndCorruptFileIsRejected() throws Exception {
     TreeMap<String, MemberAddress> members = new TreeMap<>();
     members.put("lb.1", new MemberAddress("::1", 7777, false));
     members.put("lb2", new MemberAddress("10.0.0.2", 9999, false));
-    PairMemory all =
-        new PairMemory(
+    SavedPairOptions all =
+        new SavedPairOptions(
             Optional.of("10.0.0.1:9999"),
             Optional.of("10.0.0.2"),
             Optional.of(Path.of("/etc/ssyncd/a \"key\"")),
@@ -165,21 +167,21 @@ class PairOptionsTest {
             Optional.of(Path.of("/tmp")),
             members);
     all.write(dir);
-    assertThat(PairMemory.read(dir)).isEqualTo(all);
+    assertThat(SavedPairOptions.read(dir)).isEqualTo(all);
     Files.writeString(dir.resolve("pair"), "members { a = [");
-    assertThatExceptionOfType(StartRefused.class)
-        .isThrownBy(() -> PairMemory.read(dir))
+    assertThatExceptionOfType(PairStartupException.class)
+        .isThrownBy(() -> SavedPairOptions.read(dir))
         .withMessageContaining(dir.resolve("pair").toString());
   }
 
   /** A cluster of three would become one of one by a slip. */
   @Test
-  void theDataOfAConfigurationFileAreLeftAlone() throws Exception {
+  void refusesDataDirectoryOfClusterWithConfigurationFile() throws Exception {
     Path data = Files.createDirectories(dir.resolve("data"));
     Files.writeString(data.resolve("identity"), "cluster = prod\nmember = lb1\n");
-    assertThatExceptionOfType(StartRefused.class)
-        .isThrownBy(() -> PairNode.of(pair("-M", "--insecure")))
+    assertThatExceptionOfType(PairStartupException.class)
+        .isThrownBy(() -> PairMemberConfig.of(pair("-M", "--insecure")))
         .withMessageContainingAll("lb1", "prod", "--data-dir")
-        .satisfies(refused -> assertThat(refused.exit()).isEqualTo(Exit.CONFIGURATION));
+        .satisfies(refused -> assertThat(refused.exitCode()).isEqualTo(ExitCode.CONFIGURATION));
   }
 }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.Retention;
+import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.log.tls.Authority;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +48,7 @@ class DataSectionTest {
   }
 
   @Test
-  void defaultsMayBeSaid() throws Exception {
+  void explicitDefaultsEqualOmittedSettings() throws Exception {
     String sets =
         """
         sets {
@@ -66,7 +66,7 @@ class DataSectionTest {
         limit = 50 MB/s
         streams = 2
         """;
-    Retention keep = new Retention(0, 10, 24, 14);
+    SnapshotRetention keep = new SnapshotRetention(0, 10, 24, 14);
     List<Dataset> both =
         List.of(
             new Dataset("www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd"),
@@ -80,19 +80,19 @@ class DataSectionTest {
   }
 
   @Test
-  void periodsThatAreNotNamedKeepTheirDefault() throws Exception {
+  void omittedRetentionPeriodsKeepTheirDefaults() throws Exception {
     DataConfig data = read("keep.hours = 4");
-    assertThat(data.keep()).isEqualTo(new Retention(0, 10, 4, 14));
+    assertThat(data.retention()).isEqualTo(new SnapshotRetention(0, 10, 4, 14));
   }
 
   @Test
-  void limitsCanBeLifted() throws Exception {
+  void bandwidthAndFreeSpaceLimitsCanBeDisabled() throws Exception {
     assertThat(read("limit = off").bytesPerSecond()).isZero();
     assertThat(read("min-free = 0").minFreePercent()).isZero();
   }
 
   @Test
-  void setsShareThePlaceOfTheirCopies() throws Exception {
+  void datasetsMayShareOneCopiesLocation() throws Exception {
     String sets =
         """
         sets.a { zfs = t/www, copies = t/c }, sets.b { zfs = t/www2, copies = t/c }
@@ -102,7 +102,7 @@ class DataSectionTest {
   }
 
   @Test
-  void unreplicatedNamesDirectoriesWithAllBelowThem() throws Exception {
+  void unreplicatedSettingCoversSubdirectories() throws Exception {
     Dataset set =
         read("sets.a { zfs = t/a, copies = t/c, unreplicated = [var/cache/] }").sets().get(0);
 
@@ -112,18 +112,19 @@ class DataSectionTest {
   }
 
   @Test
-  void setsNeedTls() {
+  void datasetsRequireTls() {
     assertThatThrownBy(() -> read("enabled = false", "sets.a { zfs = t/a, copies = t/c }"))
         .hasMessageContaining(":5: ssyncd.data.sets requires TLS");
   }
 
   @Test
-  void setsAreBounded() {
+  void rejectsMoreThan16Datasets() {
     StringBuilder sets = new StringBuilder();
-    for (int i = 0; i <= Dataset.MOST_SETS; i++) {
+    for (int i = 0; i <= Dataset.MAX_DATASETS; i++) {
       sets.append("sets.s%d { zfs = t/s%d, copies = t/c }, ".formatted(i, i));
     }
-    isRefusedWithFileLineAndKey(sets.toString(), "sets has more than the maximum of 16");
+    rejectsInvalidSettingWithFileLineAndKey(
+        sets.toString(), "sets has more than the maximum of 16");
   }
 
   @ParameterizedTest
@@ -165,7 +166,7 @@ class DataSectionTest {
           sets.a { btrfs = /srv/files, copies = /srv/c } | sets.a.btrfs overlaps with the path of file set web
           sets { a { btrfs = /a, copies = /c }, b { btrfs = /a, copies = /c } } | sets.b.btrfs overlaps
           """)
-  void isRefusedWithFileLineAndKey(String data, String why) {
+  void rejectsInvalidSettingWithFileLineAndKey(String data, String why) {
     assertThatExceptionOfType(SettingsException.class)
         .isThrownBy(() -> read(data))
         .satisfies(

@@ -51,7 +51,7 @@ class ExamplesTest {
 
   @ParameterizedTest
   @MethodSource("examples")
-  void anExampleIsFineAsItStands(Path example) throws Exception {
+  void exampleConfigurationIsValid(Path example) throws Exception {
     Settings settings = read(example);
     assertThat(settings.node().log().members()).hasSize(3);
     NodeConfig.Promotion promotion = settings.node().promotion();
@@ -69,7 +69,7 @@ class ExamplesTest {
   }
 
   @Test
-  void theWitnessIsOne() throws Exception {
+  void witnessExampleConfiguresAWitness() throws Exception {
     Settings settings = read(EXAMPLES.resolve("two-balancers-and-a-witness.conf"));
     assertThat(settings.node().log().members().get("w1").witness()).isTrue();
   }
@@ -77,7 +77,7 @@ class ExamplesTest {
   /** Each set with what tries its files, and what has its service take them. */
   @ParameterizedTest
   @CsvSource({"haproxy-files.conf, haproxy", "pound-files.conf, pound"})
-  void theSetsOfFilesHaveACheckAndAReload(String example, String set) throws Exception {
+  void fileSetExamplesHaveCheckAndReloadCommands(String example, String set) throws Exception {
     assertThat(read(EXAMPLES.resolve(example)).files().orElseThrow())
         .singleElement()
         .satisfies(
@@ -91,7 +91,7 @@ class ExamplesTest {
 
   /** What the package leaves in /etc: it names the one thing that is to be done first. */
   @Test
-  void theFileOfThePackageAsksForThisHostsName() {
+  void packagedConfigurationRequiresSettingNodeName() {
     assertThatExceptionOfType(SettingsException.class)
         .isThrownBy(() -> SettingsFile.read(PACKAGED))
         .satisfies(
@@ -104,7 +104,7 @@ class ExamplesTest {
 
   /** With the name, and with all that it has between comment signs. */
   @Test
-  void theFileOfThePackageIsFineWithIt() throws Exception {
+  void packagedConfigurationIsValidWithNodeNameAndAllLinesUncommented() throws Exception {
     Path dir = Files.createDirectory(etc.resolve("packaged"));
     Authority.create(dir, "ssyncd").issue("lb1", 825, dir);
     String text = Files.readString(PACKAGED);
@@ -130,7 +130,7 @@ class ExamplesTest {
     "vip-follows-leader-no-pound.conf, false",
     "leadership-follows-vip.conf, true"
   })
-  void whatTheExamplesOfKeepalivedSayOfSsyncdIsFine(String file, boolean leadershipFollows)
+  void ssyncdSettingsInKeepalivedExampleCommentsAreValid(String file, boolean leadershipFollows)
       throws Exception {
     Path keepalived = Path.of("..", "deploy", "keepalived", file);
     String promotion =

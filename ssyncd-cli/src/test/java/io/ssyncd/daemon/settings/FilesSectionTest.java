@@ -70,7 +70,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void withoutTheSectionThereIsNothing() throws Exception {
+  void fileSetsAreDisabledWithoutFilesSection() throws Exception {
     Path file =
         Files.writeString(
             dir.resolve("ssyncd.conf"),
@@ -172,7 +172,7 @@ class FilesSectionTest {
         "sets { \"a b\" { path = /srv/x } } | is not a valid file set name",
         "plain-text = perhaps | files.plain-text has type",
       })
-  void whatIsWrongIsNamedWithFileLineAndKey(String files, String problem) {
+  void rejectsInvalidSettingWithFileLineAndKey(String files, String problem) {
     assertThat(problems(files))
         .singleElement()
         .asString()
@@ -181,9 +181,9 @@ class FilesSectionTest {
   }
 
   @Test
-  void thereAreBounds() {
+  void rejectsMoreThan32FileSets() {
     String many =
-        IntStream.range(0, FileSet.MOST_SETS + 1)
+        IntStream.range(0, FileSet.MAX_SETS + 1)
             .mapToObj(i -> "s" + i + " { path = /srv/s" + i + " }")
             .collect(Collectors.joining(", "));
     assertThat(problems("sets { " + many + " }"))
@@ -195,7 +195,7 @@ class FilesSectionTest {
   /** Whatever is in a set comes from other members. */
   @ParameterizedTest
   @ValueSource(strings = {"", "/data", "/data/files"})
-  void aSetHoldsNothingOfTheDaemonsOwn(String below) throws IOException {
+  void fileSetMustNotOverlapDataDirectoryOrConfigurationFile(String below) throws IOException {
     Files.createDirectories(dir.resolve("data"));
     assertThat(problems("sets { x { path = \"" + dir + below + "\" } }"))
         .singleElement()
@@ -204,7 +204,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void aLinkIsFollowedBeforeThatIsJudged() throws IOException {
+  void resolvesSymlinksBeforeValidatingPath() throws IOException {
     Path link = Files.createSymbolicLink(dir.resolve("link"), Path.of("/etc"));
     assertThat(problems("sets { x { path = \"" + link + "\" } }"))
         .singleElement()
@@ -213,7 +213,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void aSetDoesNotChooseWhatIsRun() throws IOException {
+  void fileSetMustNotContainCheckOrHookPrograms() throws IOException {
     Path set = Files.createDirectories(dir.resolve("set"));
     Path program = Files.writeString(set.resolve("check"), "#!/bin/sh\n");
     assertThat(program.toFile().setExecutable(true)).isTrue();
@@ -230,7 +230,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void betweenHostsPlainTextHasToBeAskedFor() throws Exception {
+  void plainTextReplicationBetweenHostsRequiresOptIn() throws Exception {
     String sets = "sets { x { path = /srv/x } }";
     assertThat(problems("192.0.2.1:1", "", sets))
         .singleElement()
@@ -243,7 +243,7 @@ class FilesSectionTest {
 
   /** A balancer without its HAProxy still has sessions to keep. */
   @Test
-  void aProgramThatIsNotHereIsAWarningAndOnlyWhereTheSetIsHeld() throws Exception {
+  void missingCheckProgramWarnsOnlyOnMembersOfTheFileSet() throws Exception {
     String sets = "sets { x { path = /srv/x, members = [lb1], check = /srv/none } }";
     Settings settings = read(sets);
     assertThat(settings.warnings())
@@ -259,7 +259,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void allThatIsWrongIsToldAtOnce() {
+  void reportsAllErrorsAtOnce() {
     assertThatExceptionOfType(SettingsException.class)
         .isThrownBy(() -> read("sets { a { path = /etc }, b { path = b, keep = 0 } }"))
         .satisfies(refused -> assertThat(refused.problems()).hasSize(3));

@@ -38,12 +38,12 @@ class LegacySectionTest {
   }
 
   @Test
-  void nothingIsServedUnlessItIsAskedFor() throws Exception {
+  void legacyListenersAreDisabledByDefault() throws Exception {
     assertThat(read("").legacy()).isEqualTo(Settings.Legacy.NONE);
   }
 
   @Test
-  void oldBackupsAreNamedAndThatTheyHearPlainTextIsSaid() throws Exception {
+  void readsLegacyListenerAndWarnsAboutPlainText() throws Exception {
     Settings settings =
         read("legacy { listen = \"127.0.0.1:7779\", allow = [\"10.0.0.2\", \"10.1.0.0/16\"] }");
     assertThat(settings.legacy().listen().orElseThrow().getPort()).isEqualTo(7779);
@@ -52,14 +52,14 @@ class LegacySectionTest {
   }
 
   @Test
-  void theOldToolsSocketIsAnAbsolutePath() throws Exception {
+  void legacySocketMustBeAnAbsolutePath() throws Exception {
     assertThat(read("control.legacy-socket = /tmp/ssyncd_path").legacy().socket())
         .contains(Path.of("/tmp/ssyncd_path"));
     refuses("control.legacy-socket = ssyncd_path", "control.legacy-socket", "absolute");
   }
 
   @Test
-  void theClustersPortNobodyAndEverybodyAreRefused() {
+  void rejectsRaftPortAndMissingOrUnrestrictedAllowList() {
     refuses(
         "legacy { listen = \"127.0.0.9:7777\", allow = [\"10.0.0.2\"] }", "legacy.listen", "7777");
     refuses("legacy { listen = \"127.0.0.1:7779\" }", "legacy.allow", "is missing");

@@ -79,7 +79,7 @@ class NftSectionTest {
             + " missing",
         "maps = [\"ip s m\"], from-recents {} | did you mean from-recent?"
       })
-  void whatIsWrongIsNamedWithWhatWouldBeRight(String section, String problem) {
+  void rejectsInvalidSettingAndExplainsExpectedValue(String section, String problem) {
     assertThatThrownBy(() -> read(section))
         .isInstanceOfSatisfying(
             SettingsException.class,
@@ -87,14 +87,14 @@ class NftSectionTest {
   }
 
   @Test
-  void whatIsNamedTwiceIsAskedAbout() throws Exception {
+  void warnsAboutDuplicateMap() throws Exception {
     assertThat(read("maps = [\"ip s a\", \"ip s a\", \"ip s b\"]").warnings())
         .extracting(Warning::text)
         .anyMatch(text -> text.contains("\"ip s a\" twice"));
   }
 
   @Test
-  void aFeedThatIsStartedWithoutMapsIsRefused() throws Exception {
+  void openingNftEndpointFailsWithoutConfiguredMaps() throws Exception {
     NftEndpoints endpoints = read("").kind(NftEndpoints.class);
     assertThatThrownBy(() -> endpoints.open(new Feed(Kind.NFT, "*")))
         .hasMessageStartingWith("nft.maps must list");

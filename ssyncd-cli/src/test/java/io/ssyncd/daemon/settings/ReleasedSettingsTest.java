@@ -7,7 +7,7 @@ import com.typesafe.config.ConfigUtil;
 import io.ssyncd.daemon.hooks.HookEvent;
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.Retention;
+import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.Durability;
@@ -68,7 +68,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void theFilesSetEveryKeyOfTheRelease(String release) throws Exception {
+  void baselineFilesSetEveryKeyOfTheRelease(String release) throws Exception {
     List<List<String>> set = new ArrayList<>();
     for (Path config : ReleasedConfigs.in(baseline(release))) {
       ConfigFactory.parseFile(config.toFile())
@@ -94,7 +94,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void everyValueAndDefaultIsWhatTheReleaseRead(String release) throws Exception {
+  void valuesAndDefaultsMatchThoseOfTheRelease(String release) throws Exception {
     List<Path> files = ReleasedConfigs.in(baseline(release));
     assertThat(files).isNotEmpty();
     for (Path config : files) {
@@ -182,7 +182,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(ALL)
-  void readsTheFeeds(String release) throws Exception {
+  void readsFarmAndRecentTableSettings(String release) throws Exception {
     Settings settings = read(release);
     NodeConfig.Materialise kept = settings.node().materialise();
     assertThat(kept.keeps(Feed.farm("shop"))).isTrue();
@@ -279,7 +279,7 @@ class ReleasedSettingsTest {
             new DataConfig(
                 7781,
                 Duration.ofSeconds(33),
-                new Retention(1, 2, 3, 4),
+                new SnapshotRetention(1, 2, 3, 4),
                 Duration.ofDays(5),
                 14,
                 15_000_000,

@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class SettingsFileTest {
-  private static final String LEAST =
+  private static final String MINIMAL_CONFIG =
       """
       ssyncd {
         node = lb1
@@ -51,7 +51,7 @@ class SettingsFileTest {
 
   @Test
   void defaultsFillAllButNodeMembersAndTls() throws Exception {
-    Settings settings = SettingsFile.read(file(LEAST));
+    Settings settings = SettingsFile.read(file(MINIMAL_CONFIG));
 
     assertThat(settings.node().name()).isEqualTo("lb1");
     assertThat(settings.node().dataDirectory()).isEqualTo(Path.of("/var/lib/ssyncd"));
@@ -185,7 +185,7 @@ class SettingsFileTest {
         "tls { certficate = x } | ssyncd.cluster.tls.certficate is unknown; did you mean"
             + " certificate?",
       })
-  void aWrongClusterKeyIsNamedWithFileAndLine(String line, String expected) {
+  void invalidClusterSettingIsReportedWithFileAndLine(String line, String expected) {
     Path file =
         file(
             """
@@ -245,8 +245,8 @@ class SettingsFileTest {
         "promotion { hold-down = 0 s } | :7: ssyncd.promotion.hold-down must be between 100 ms and",
         "metrics { listen = here } | :7: ssyncd.metrics.listen must be HOST:PORT",
       })
-  void aWrongKeyIsNamedWithFileAndLine(String line, String expected) {
-    Path file = file(LEAST.substring(0, LEAST.lastIndexOf('}')) + line + "\n}\n");
+  void invalidSettingIsReportedWithFileAndLine(String line, String expected) {
+    Path file = file(MINIMAL_CONFIG.substring(0, MINIMAL_CONFIG.lastIndexOf('}')) + line + "\n}\n");
     assertThatThrownBy(() -> SettingsFile.read(file))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining(expected);
@@ -254,7 +254,7 @@ class SettingsFileTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"members {}", "members {}, tls { enabled = false }"})
-  void aClusterOfNobodyIsRefused(String cluster) {
+  void rejectsEmptyMemberList(String cluster) {
     assertThatThrownBy(
             () -> SettingsFile.read(file("ssyncd { node = lb1, cluster { " + cluster + " } }")))
         .isInstanceOf(SettingsException.class)
@@ -262,9 +262,10 @@ class SettingsFileTest {
   }
 
   @Test
-  void everyTlsFileThatIsMissingIsNamed() {
+  void reportsEveryMissingTlsFile() {
     String tls = "tls { certificate = /x/lb1.crt, key = /x/lb1.key, ca = /x/ca.crt }";
-    assertThatThrownBy(() -> SettingsFile.read(file(LEAST.replace("tls { enabled = false }", tls))))
+    assertThatThrownBy(
+            () -> SettingsFile.read(file(MINIMAL_CONFIG.replace("tls { enabled = false }", tls))))
         .isInstanceOfSatisfying(
             SettingsException.class,
             e ->
@@ -274,7 +275,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void allProblemsAreToldAtOnce() {
+  void reportsAllErrorsAtOnce() {
     Path file = file("ssyncd { node = a, foo = 1\n cluster { bar = 2\n members {} } }");
     assertThatThrownBy(() -> SettingsFile.read(file))
         .isInstanceOfSatisfying(
@@ -282,15 +283,16 @@ class SettingsFileTest {
   }
 
   @Test
-  void aNodeThatIsNoMemberIsRefused() {
-    assertThatThrownBy(() -> SettingsFile.read(file(LEAST.replace("node = lb1", "node = lb9"))))
+  void rejectsNodeNameMissingFromMemberList() {
+    assertThatThrownBy(
+            () -> SettingsFile.read(file(MINIMAL_CONFIG.replace("node = lb1", "node = lb9"))))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining(":2: ssyncd.node must be one of the names in cluster.members: [lb1]");
   }
 
   @Test
-  void withoutTlsOnlyLoopbackStarts() throws Exception {
-    String unstated = LEAST.replace("tls { enabled = false }", "");
+  void tlsSectionMayBeOmittedOnlyOnLoopback() throws Exception {
+    String unstated = MINIMAL_CONFIG.replace("tls { enabled = false }", "");
 
     assertThat(SettingsFile.read(file(unstated)).warnings())
         .extracting(Warning::code)
@@ -301,10 +303,10 @@ class SettingsFileTest {
   }
 
   @Test
-  void withoutAKeyTheWarningSaysThatAnyUserOfAHostCanSpeakAsItsMember() throws Exception {
+  void plainTextWarningSuggestsKeyFileOnlyWhenNoneIsSet() throws Exception {
     Path key = Files.writeString(dir.resolve("key"), "0123456789abcdef".repeat(2));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
-    String without = LEAST.replace("127.0.0.1", "10.0.0.1");
+    String without = MINIMAL_CONFIG.replace("127.0.0.1", "10.0.0.1");
     String with = without.replace("cluster {", "cluster { key-file = \"" + key + "\"");
 
     assertThat(plainText(without)).contains("plain text").contains("cluster.key-file");
@@ -325,14 +327,14 @@ class SettingsFileTest {
 
   @Test
   void fsyncIsTheDefaultAndNeedsNoWarning() throws Exception {
-    Settings settings = SettingsFile.read(file(LEAST));
+    Settings settings = SettingsFile.read(file(MINIMAL_CONFIG));
     assertThat(settings.node().log().durability()).isEqualTo(Durability.FSYNC);
     assertThat(settings.warnings()).isEmpty();
   }
 
   @Test
-  void aControlSocketForEverybodyIsWarnedOf() throws Exception {
-    String open = LEAST.replace("node = lb1", "node = lb1\n control { mode = \"0666\" }");
+  void warnsAboutWorldWritableControlSocket() throws Exception {
+    String open = MINIMAL_CONFIG.replace("node = lb1", "node = lb1\n control { mode = \"0666\" }");
     assertThat(SettingsFile.read(file(open)).warnings())
         .extracting(Warning::code)
         .containsExactly("control-open");
@@ -342,9 +344,9 @@ class SettingsFileTest {
   }
 
   @Test
-  void theBoundOnFreeSpaceIsASize() throws Exception {
-    assertThat(SettingsFile.read(file(LEAST)).minFreeBytes()).isEqualTo(160L << 20);
-    String stated = LEAST.replace("cluster {", "cluster { min-free = 2 GiB");
+  void parsesMinFreeAsByteSize() throws Exception {
+    assertThat(SettingsFile.read(file(MINIMAL_CONFIG)).minFreeBytes()).isEqualTo(160L << 20);
+    String stated = MINIMAL_CONFIG.replace("cluster {", "cluster { min-free = 2 GiB");
     assertThat(SettingsFile.read(file(stated)).minFreeBytes()).isEqualTo(2L << 30);
     assertThatThrownBy(() -> SettingsFile.read(file(stated.replace("2 GiB", "1 KiB"))))
         .isInstanceOf(SettingsException.class)
@@ -358,7 +360,7 @@ class SettingsFileTest {
     authority.issue("lb1", 10, dir.resolve("tls"));
     authority.issue("lb2", 30, dir.resolve("tls"));
     String secured =
-        LEAST.replace(
+        MINIMAL_CONFIG.replace(
             "tls { enabled = false }",
             """
             tls {
@@ -383,7 +385,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void aFileThatCannotBeReadIsNamed() {
+  void errorForUnreadableFileIncludesItsPath() {
     for (Path path : List.of(dir, dir.resolve("absent.conf"))) {
       assertThatThrownBy(() -> SettingsFile.read(path))
           .isInstanceOf(SettingsException.class)
@@ -392,16 +394,16 @@ class SettingsFileTest {
   }
 
   @Test
-  void aFileThatDoesNotExistIsToldWithoutTheNameOfAnException() {
+  void errorForMissingFileOmitsExceptionName() {
     assertThatThrownBy(() -> SettingsFile.read(dir.resolve("absent.conf")))
         .hasMessageContaining("absent.conf: the file does not exist")
         .hasMessageNotContaining("Exception");
   }
 
   @Test
-  void aValueWithASubstitutionIsNamedWithItsOwnLine() {
+  void errorInSubstitutedValueReportsItsOwnLine() {
     String secured =
-        LEAST.replace(
+        MINIMAL_CONFIG.replace(
             "tls { enabled = false }",
             "tls { key = /x/k, ca = /x/ca\n certificate = /x/${ssyncd.node}.crt }");
     assertThatThrownBy(() -> SettingsFile.read(file(secured)))
@@ -411,7 +413,8 @@ class SettingsFileTest {
 
   @Test
   void twoMembersAtOneAddressAreRefused() {
-    String twice = LEAST.replace("members {", "members {\n lb2 { address = \"127.0.0.1:7777\" }\n");
+    String twice =
+        MINIMAL_CONFIG.replace("members {", "members {\n lb2 { address = \"127.0.0.1:7777\" }\n");
     assertThatThrownBy(() -> SettingsFile.read(file(twice)))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining(
@@ -420,11 +423,11 @@ class SettingsFileTest {
   }
 
   @Test
-  void aPoundConfigurationThatIsNotThereOrIsAnotherFarmsIsWarnedOf() throws Exception {
+  void warnsAboutMissingOrMismatchedPoundConfiguration() throws Exception {
     Path other = Files.writeString(dir.resolve("shop.cfg"), "Name other\n");
     String farms =
         "http.farms { shop { config = \"" + other + "\" }, api { config = /x/api.cfg } }";
-    Path file = file(LEAST.replace("node = lb1", "node = lb1\n" + farms));
+    Path file = file(MINIMAL_CONFIG.replace("node = lb1", "node = lb1\n" + farms));
 
     assertThat(SettingsFile.read(file).warnings())
         .satisfiesExactly(
@@ -439,21 +442,21 @@ class SettingsFileTest {
   }
 
   @Test
-  void aSyntaxErrorIsNamedWithItsLine() {
+  void syntaxErrorReportsLineNumber() {
     assertThatThrownBy(() -> SettingsFile.read(file("ssyncd {\n node = \"x\n}")))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining("ssyncd.conf:2: ");
   }
 
   @Test
-  void sinksAreKeptCurrentUnlessTheFileSaysOtherwise() throws Exception {
-    NodeConfig.Materialise silent = SettingsFile.read(file(LEAST)).node().materialise();
+  void standbySyncIsEnabledByDefaultAndConfigurable() throws Exception {
+    NodeConfig.Materialise silent = SettingsFile.read(file(MINIMAL_CONFIG)).node().materialise();
     assertThat(List.of(Feed.farm("shop"), Feed.RECENT, new Feed(Kind.NFT, Feed.ALL_TABLES)))
         .allMatch(silent::keeps);
     NodeConfig.Materialise kept =
         SettingsFile.read(
                 file(
-                    LEAST
+                    MINIMAL_CONFIG
                         + """
                         ssyncd {
                           http {
@@ -474,19 +477,20 @@ class SettingsFileTest {
         .containsEntry(Kind.HTTP, Duration.ofSeconds(7))
         .containsEntry(Kind.RECENT, Duration.ofSeconds(1));
     assertThat(kept.cpuPercent()).isEqualTo(25);
-    assertThatThrownBy(() -> SettingsFile.read(file(LEAST + "ssyncd.recent.materialise = always")))
+    assertThatThrownBy(
+            () -> SettingsFile.read(file(MINIMAL_CONFIG + "ssyncd.recent.materialise = always")))
         .hasMessageContaining(
             "ssyncd.recent.materialise must be one of [on-promotion, continuous]");
   }
 
   @Test
-  void hooksAreProgramsWithTheirArguments() throws Exception {
+  void readsHookCommandsWithArguments() throws Exception {
     Path hook = Files.writeString(dir.resolve("hook"), "#!/bin/sh\n");
     Files.setPosixFilePermissions(hook, PosixFilePermissions.fromString("rwxr-xr-x"));
     Settings settings =
         SettingsFile.read(
             file(
-                LEAST
+                MINIMAL_CONFIG
                     + "ssyncd.hooks { ingesting = [\"%s\", up, \"a b\"], any = \"%s\", timeout = 3 s }"
                         .formatted(hook, hook)));
     assertThat(settings.hooks().timeout()).isEqualTo(Duration.ofSeconds(3));
@@ -496,8 +500,8 @@ class SettingsFileTest {
   }
 
   @Test
-  void aHookThatCannotBeRunIsAnErrorWithItsKey() throws Exception {
-    Path file = file(LEAST + "ssyncd.hooks { elected = /no/such/hook, any = [], on = x }");
+  void invalidHookIsReportedWithItsKey() throws Exception {
+    Path file = file(MINIMAL_CONFIG + "ssyncd.hooks { elected = /no/such/hook, any = [], on = x }");
     assertThatThrownBy(() -> SettingsFile.read(file))
         .isInstanceOfSatisfying(
             SettingsException.class,

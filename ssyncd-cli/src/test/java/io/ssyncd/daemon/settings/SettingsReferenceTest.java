@@ -9,27 +9,30 @@ import org.junit.jupiter.api.Test;
 /** Whoever adds a key says what it is for; the manual page is made of that. */
 class SettingsReferenceTest {
   @Test
-  void everyKeyThatIsAskedForHasItsText() {
-    assertThat(SettingTexts.all().keySet())
-        .as("keys of SettingTexts, and keys that the daemon asks a file for")
-        .containsExactlyInAnyOrderElementsOf(SettingsReference.asked().keySet());
-    assertThat(SettingTexts.all().values())
+  void everySettingHasADescription() {
+    assertThat(SettingDescriptions.all().keySet())
+        .as("keys of SettingDescriptions, and keys that the daemon asks a file for")
+        .containsExactlyInAnyOrderElementsOf(SettingsReference.requestedKeys().keySet());
+    assertThat(SettingDescriptions.all().values())
         .allSatisfy(text -> assertThat(text).hasSizeGreaterThan(10).matches(".*[.,]"));
   }
 
   @Test
-  void typeAndDefaultAreThoseOfTheReading() {
-    assertThat(setting("node").form()).isEqualTo("Text; required.");
-    assertThat(setting("cluster.election-timeout").form())
+  void documentedTypeAndDefaultMatchTheParser() {
+    assertThat(setting("node").describeTypeAndDefault()).isEqualTo("Text; required.");
+    assertThat(setting("cluster.election-timeout").describeTypeAndDefault())
         .isEqualTo("Duration, 100 ms to 1 min; default 500 ms.");
-    assertThat(setting("cluster.durability").form()).isEqualTo("One of fsync, os; default fsync.");
-    assertThat(setting("cluster.min-free").form())
+    assertThat(setting("cluster.durability").describeTypeAndDefault())
+        .isEqualTo("One of fsync, os; default fsync.");
+    assertThat(setting("cluster.min-free").describeTypeAndDefault())
         .isEqualTo("Size, 1 MiB to 1048576 MiB; default 160 MiB.");
-    assertThat(setting("http.max-sessions").form())
+    assertThat(setting("http.max-sessions").describeTypeAndDefault())
         .isEqualTo("Number, 1 to 50000000; default 2000000.");
-    assertThat(setting("recent.enabled").form()).isEqualTo("True or false; default false.");
-    assertThat(setting("promotion.write").form()).isEqualTo("List; default http, recent, nft.");
-    assertThat(setting("control.socket").form())
+    assertThat(setting("recent.enabled").describeTypeAndDefault())
+        .isEqualTo("True or false; default false.");
+    assertThat(setting("promotion.write").describeTypeAndDefault())
+        .isEqualTo("List; default http, recent, nft.");
+    assertThat(setting("control.socket").describeTypeAndDefault())
         .isEqualTo("Path; default /run/ssyncd/ssyncd.sock.");
     assertThat(setting("cluster.members.NAME.address").required()).isTrue();
   }
@@ -40,8 +43,8 @@ class SettingsReferenceTest {
     return found.orElseThrow(() -> new AssertionError("no key " + path + ": " + keys()));
   }
 
-  private static Map<String, AskedKeys.Asked> keys() {
-    return SettingsReference.asked();
+  private static Map<String, ConfigKeyRecorder.KeySpec> keys() {
+    return SettingsReference.requestedKeys();
   }
 
   @Test
@@ -56,9 +59,9 @@ class SettingsReferenceTest {
   void statedDefaultsAreThoseThatTheDaemonUses() throws SettingsException {
     String minimal = "ssyncd { node = a, cluster.members.a.address = \"127.0.0.1:1\", data {} }";
     Map<String, String> used = SettingsFile.parse(minimal, "test").values();
-    assertThat(keys().keySet()).containsAll(SettingForms.all().keySet());
+    assertThat(keys().keySet()).containsAll(SettingTypeOverrides.all().keySet());
     assertThat(
-            SettingForms.all().keySet().stream()
+            SettingTypeOverrides.all().keySet().stream()
                 .filter(used::containsKey)
                 .filter(key -> !key.startsWith("promotion.")))
         .contains("control.mode", "data.limit", "metrics.listen", "nft.materialise")
@@ -66,10 +69,10 @@ class SettingsReferenceTest {
   }
 
   @Test
-  void saysWhichKeysReloadApplies() {
-    assertThat(setting("files.sets.NAME.only").reloadable()).isTrue();
-    assertThat(setting("nft.enabled").reloadable()).isTrue();
-    assertThat(setting("files.sets.NAME.path").reloadable()).isFalse();
-    assertThat(setting("control.socket").reloadable()).isFalse();
+  void documentsWhichSettingsAreReloadable() {
+    assertThat(setting("files.sets.NAME.only").isReloadable()).isTrue();
+    assertThat(setting("nft.enabled").isReloadable()).isTrue();
+    assertThat(setting("files.sets.NAME.path").isReloadable()).isFalse();
+    assertThat(setting("control.socket").isReloadable()).isFalse();
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
-import io.ssyncd.data.Writers;
 import io.ssyncd.node.WriteOrder;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,15 +27,15 @@ final class DatasetLeader {
   private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
 
   private final String name;
-  private final Cluster cluster;
-  private final LocalSet local;
-  private final Follower follower;
-  private final Writers writers;
+  private final DatasetClusterAccess cluster;
+  private final LocalDataset local;
+  private final DatasetReplicaUpdater follower;
+  private final DatasetApplications writers;
   private final LocalDatasetState state;
   private volatile @Nullable Term latestTerm;
 
   /** Is reused by every attempt that starts from the same catalogue. */
-  private @Nullable Takeover takeover;
+  private @Nullable DatasetTakeover takeover;
 
   /**
    * One period of this member's leadership.
@@ -45,10 +45,10 @@ final class DatasetLeader {
   record Term(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
 
   DatasetLeader(
-      Cluster cluster,
-      LocalSet local,
-      Follower follower,
-      Writers writers,
+      DatasetClusterAccess cluster,
+      LocalDataset local,
+      DatasetReplicaUpdater follower,
+      DatasetApplications writers,
       LocalDatasetState state) {
     this.name = local.name;
     this.cluster = cluster;
@@ -84,10 +84,10 @@ final class DatasetLeader {
    *     even if the rest of this method fails
    */
   Generation start(boolean force, Runnable scheduleStep) throws IOException {
-    cluster.catchUp();
-    Catalogue before = cluster.catalogue(name);
+    cluster.awaitReadBarrier();
+    DatasetCatalogue before = cluster.catalogue(name);
     if (before != null && !force) {
-      throw DataException.refused(
+      throw DatasetException.refused(
           "dataset "
               + name
               + " is already started. Use --force to restart replication from this member's"
@@ -98,11 +98,12 @@ final class DatasetLeader {
     local.disk.recover(term.epoch());
     String id = local.disk.adopt(term.epoch());
     Generation first =
-        local.first(term.epoch(), before == null ? 0 : before.newest().name().number());
+        local.takeFirstGeneration(
+            term.epoch(), before == null ? 0 : before.newest().name().number());
     cluster.commit(
         name,
         before,
-        new Catalogue(
+        new DatasetCatalogue(
             term.epoch(),
             cluster.self,
             id,
@@ -112,16 +113,16 @@ final class DatasetLeader {
     state.liveEpoch = 0;
     scheduleStep.run();
     Generation captured = commitSnapshot(term, SyncMode.ROUTINE);
-    state.facts = local.disk.facts();
+    state.diskStatus = local.disk.diskStatus();
     return captured;
   }
 
   /** Commits a snapshot that an operator has requested. */
-  SnapshotResult forceSnapshot() throws IOException {
+  DatasetSnapshotResponse forceSnapshot() throws IOException {
     Generation captured = commitSnapshot(requireLeadership(), SyncMode.FORCED);
     // Refresh the facts now, so that the warning about unreplicated data appears at once.
-    state.facts = local.disk.facts();
-    return new SnapshotResult(captured, !state.facts.unreplicated().isEmpty());
+    state.diskStatus = local.disk.diskStatus();
+    return new DatasetSnapshotResponse(captured, !state.diskStatus.unreplicated().isEmpty());
   }
 
   /**
@@ -130,11 +131,13 @@ final class DatasetLeader {
    * @return the newest generation, which is the previous one if the data has not changed
    */
   Generation commitSnapshot(Term term, SyncMode mode) throws IOException {
-    Catalogue catalogue = cluster.started(name);
-    if (catalogue.epoch() == term.epoch() && term.ready().isDone() && !local.hasLive(catalogue)) {
+    DatasetCatalogue catalogue = cluster.requireCatalogue(name);
+    if (catalogue.epoch() == term.epoch()
+        && term.ready().isDone()
+        && !local.hasLiveDataset(catalogue)) {
       state.liveEpoch = 0;
       state.takeoverFailed = local.disk.liveId() == null;
-      throw DataException.refused(
+      throw DatasetException.refused(
           "the live dataset (the writable copy) was deleted or replaced. To replicate the data that"
               + " is now at its path, run ssyncdctl data start "
               + name
@@ -145,7 +148,7 @@ final class DatasetLeader {
       log.info("Dataset {} is live (writable) on this member: {}.", name, catalogue.origin());
       state.liveEpoch = term.epoch();
       state.hasData = true;
-      writers.live(name);
+      writers.onDatasetLive(name);
       term.ready().complete(null);
     } else {
       // Mount every part again, because writes to the path of an unmounted part are not replicated.
@@ -154,18 +157,18 @@ final class DatasetLeader {
     if (mode == SyncMode.ROUTINE) {
       local.requireSpace(catalogue, cluster::isReachable);
     }
-    Catalogue next =
+    DatasetCatalogue next =
         catalogue
-            .with(local.capture(catalogue, mode))
-            .retained(cluster.config, cluster.balancers(), System.currentTimeMillis());
+            .withNewest(local.snapshotIfChanged(catalogue, mode))
+            .afterRetention(cluster.config, cluster.balancers(), System.currentTimeMillis());
     cluster.commit(name, catalogue, next);
     local.prune(next, next.newest());
     return next.newest();
   }
 
-  private Catalogue takeOver(Catalogue catalogue, long epoch) throws IOException {
+  private DatasetCatalogue takeOver(DatasetCatalogue catalogue, long epoch) throws IOException {
     if (takeover == null || !takeover.startsFrom(catalogue)) {
-      takeover = new Takeover(cluster, local, follower, catalogue);
+      takeover = new DatasetTakeover(cluster, local, follower, catalogue);
     }
     try {
       return takeover.run(epoch);
@@ -181,8 +184,9 @@ final class DatasetLeader {
    * Waits until the hooks have stopped the programs that write to the dataset. It also returns when
    * {@code abort} is true or the timeout expires.
    */
-  void awaitWriters(BooleanSupplier abort) throws IOException {
-    if (!Waits.until(() -> writers.stopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
+  void awaitApplicationsStopped(BooleanSupplier abort) throws IOException {
+    if (!BlockingWaits.pollUntil(
+        () -> writers.haveStopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
       log.warn(
           "Dataset {}: the hooks did not finish within {} s. Taking the dataset offline anyway.",
           name,
@@ -191,7 +195,7 @@ final class DatasetLeader {
   }
 
   private Term requireLeadership() throws IOException {
-    Waits.until(() -> activeTerm() != null || !cluster.link.leads(), PROMOTION_TIMEOUT);
+    BlockingWaits.pollUntil(() -> activeTerm() != null || !cluster.link.leads(), PROMOTION_TIMEOUT);
     Term term = activeTerm();
     if (term == null) {
       throw new IOException(

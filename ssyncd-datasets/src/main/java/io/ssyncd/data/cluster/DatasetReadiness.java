@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataException;
-import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetException.Reason;
 import io.ssyncd.node.Readiness;
 import java.time.Duration;
 
@@ -10,18 +10,19 @@ import java.time.Duration;
  * and it never accesses the disk.
  */
 final class DatasetReadiness {
-  private final Cluster cluster;
-  private final Follower follower;
+  private final DatasetClusterAccess cluster;
+  private final DatasetReplicaUpdater follower;
   private final LocalDatasetState state;
 
   /** Is guarded by its own monitor. */
-  private final CopyAge age;
+  private final ReplicaAgeCheck age;
 
-  DatasetReadiness(Cluster cluster, Follower follower, LocalDatasetState state) {
+  DatasetReadiness(
+      DatasetClusterAccess cluster, DatasetReplicaUpdater follower, LocalDatasetState state) {
     this.cluster = cluster;
     this.follower = follower;
     this.state = state;
-    this.age = new CopyAge(cluster.config.every());
+    this.age = new ReplicaAgeCheck(cluster.config.snapshotInterval());
   }
 
   /**
@@ -29,15 +30,15 @@ final class DatasetReadiness {
    *
    * @param incomplete whether the live dataset contains nested data that is not replicated
    */
-  Readiness evaluate(Catalogue catalogue, boolean incomplete) {
+  Readiness evaluate(DatasetCatalogue catalogue, boolean incomplete) {
     Exception lastFailure = state.failure;
     Readiness copy;
     synchronized (age) {
       copy =
-          age.judge(
+          age.evaluate(
               catalogue,
               cluster.self,
-              follower.pulled.sum(),
+              follower.pulledBytes.sum(),
               lastFailure != null,
               System.nanoTime());
     }
@@ -50,12 +51,12 @@ final class DatasetReadiness {
     }
     if (state.liveEpoch == 0
         && lastFailure != null
-        && DataException.reasonOf(lastFailure) == Reason.BUSY) {
+        && DatasetException.reasonOf(lastFailure) == Reason.BUSY) {
       return Readiness.unavailable(
           "the dataset is still in use by a process or a mount (data-busy)");
     }
-    if (!catalogue.live().equals(cluster.self)) {
-      if (!state.facts.obstacles().isEmpty()
+    if (!catalogue.liveMember().equals(cluster.self)) {
+      if (!state.diskStatus.obstacles().isEmpty()
           || (lastFailure != null && follower.isLivePathBlocked())) {
         return Readiness.unavailable(
             "the dataset would fail to go live (become writable) if this member became leader"
@@ -63,16 +64,16 @@ final class DatasetReadiness {
       }
       if (incomplete) {
         copy =
-            copy.worse(
+            copy.worseOf(
                 Readiness.notReady(
                     "the replica lacks the subvolumes or mounts that are nested in the dataset on "
-                        + catalogue.live()
+                        + catalogue.liveMember()
                         + " (data-nested)"));
       }
     }
     return state.inspected
         ? copy
-        : copy.worse(
+        : copy.worseOf(
             Readiness.catchingUp(
                 "ssyncd has not yet checked this member's replica of the dataset",
                 0,

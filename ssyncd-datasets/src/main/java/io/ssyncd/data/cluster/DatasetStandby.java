@@ -1,26 +1,26 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Performs a standby's work for one dataset: decides when the local replica may be updated from the
- * leader. {@link Follower} does the transfer. Runs on the dataset's thread.
+ * leader. {@link DatasetReplicaUpdater} does the transfer. Runs on the dataset's thread.
  */
 final class DatasetStandby {
   private final String name;
-  private final Cluster cluster;
-  private final LocalSet local;
-  private final Follower follower;
+  private final DatasetClusterAccess cluster;
+  private final LocalDataset local;
+  private final DatasetReplicaUpdater follower;
   private final DatasetLeader leader;
   private final LocalDatasetState state;
 
   DatasetStandby(
-      Cluster cluster,
-      LocalSet local,
-      Follower follower,
+      DatasetClusterAccess cluster,
+      LocalDataset local,
+      DatasetReplicaUpdater follower,
       DatasetLeader leader,
       LocalDatasetState state) {
     this.name = local.name;
@@ -38,15 +38,15 @@ final class DatasetStandby {
    *     that is the current leader
    */
   @Nullable Generation sync(SyncMode mode) throws IOException {
-    Catalogue catalogue = cluster.started(name);
-    if (catalogue.live().equals(cluster.self)) {
+    DatasetCatalogue catalogue = cluster.requireCatalogue(name);
+    if (catalogue.liveMember().equals(cluster.self)) {
       return null; // The dataset stays live here until a new leader requests it.
     }
     if (state.liveEpoch != 0) {
       state.liveEpoch = 0;
-      leader.awaitWriters(cluster.link::leads);
+      leader.awaitApplicationsStopped(cluster.link::leads);
     }
-    return catalogue.epoch() == cluster.epoch() ? follower.follow(catalogue, mode) : null;
+    return catalogue.epoch() == cluster.epoch() ? follower.updateReplica(catalogue, mode) : null;
   }
 
   /**
@@ -55,10 +55,10 @@ final class DatasetStandby {
    * @param scheduleStep is called before the transfer, so that a regular step follows it
    */
   Generation forcePull(Runnable scheduleStep) throws IOException {
-    cluster.catchUp();
-    Generation newest = cluster.started(name).newest();
-    if (cluster.started(name).live().equals(cluster.self)) {
-      throw DataException.refused(
+    cluster.awaitReadBarrier();
+    Generation newest = cluster.requireCatalogue(name).newest();
+    if (cluster.requireCatalogue(name).liveMember().equals(cluster.self)) {
+      throw DatasetException.refused(
           "dataset "
               + name
               + " is live on this member (this is the writable copy), so there is nothing to"

@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataException;
-import io.ssyncd.data.Offer;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.SnapshotOffer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
@@ -11,8 +11,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Replaces an incremental transfer that keeps failing with a full one. Only failures of {@code zfs}
  * or {@code btrfs} count, because a full copy does not help with a broken connection or a full
- * disk. A {@link Takeover} does not use this fallback, because the dataset would be live on no
- * member during the copy. Not thread-safe.
+ * disk. A {@link DatasetTakeover} does not use this fallback, because the dataset would be live on
+ * no member during the copy. Not thread-safe.
  */
 final class FullCopyFallback {
   /** The number of consecutive failures after which the next transfer is a full one. */
@@ -25,14 +25,14 @@ final class FullCopyFallback {
 
   /** Pulls a generation from an offer. */
   interface Transfer {
-    void run(Offer offer) throws IOException;
+    void run(SnapshotOffer offer) throws IOException;
   }
 
   FullCopyFallback(String set) {
     this.set = set;
   }
 
-  void pull(Offer offer, Transfer transfer) throws IOException {
+  void pull(SnapshotOffer offer, Transfer transfer) throws IOException {
     boolean full = failures >= MAX_FAILURES;
     if (full) {
       log.warn(
@@ -44,8 +44,8 @@ final class FullCopyFallback {
     try {
       transfer.run(full ? withoutBases(offer) : offer);
       failures = 0;
-    } catch (DataException e) {
-      switch (DataException.reasonOf(e)) {
+    } catch (DatasetException e) {
+      switch (DatasetException.reasonOf(e)) {
         case FAILED, BASE_DIFFERS -> failures += full ? 0 : 1;
         case REFUSED, FULL, BUSY ->
             log.debug(
@@ -58,8 +58,8 @@ final class FullCopyFallback {
     }
   }
 
-  private static Offer withoutBases(Offer offer) {
-    return new Offer() {
+  private static SnapshotOffer withoutBases(SnapshotOffer offer) {
+    return new SnapshotOffer() {
       @Override
       public List<Part> parts() {
         return offer.parts().stream()
@@ -68,12 +68,12 @@ final class FullCopyFallback {
       }
 
       @Override
-      public int streams() {
-        return offer.streams();
+      public int maxConcurrentStreams() {
+        return offer.maxConcurrentStreams();
       }
 
       @Override
-      public void send(Request request, OutputStream to) throws IOException {
+      public void send(StreamRequest request, OutputStream to) throws IOException {
         offer.send(request, to);
       }
     };

@@ -1,6 +1,6 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.DatasetDriver;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,7 +14,7 @@ final class LocalDatasetState {
   volatile @Nullable Exception failure;
 
   /** The driver's most recent report about the disk. */
-  volatile DataDriver.Facts facts = DataDriver.Facts.UNKNOWN;
+  volatile DatasetDriver.DiskStatus diskStatus = DatasetDriver.DiskStatus.UNKNOWN;
 
   /** Whether the live dataset or a complete replica is here. It is true until the first check. */
   volatile boolean hasData = true;
@@ -35,10 +35,10 @@ final class LocalDatasetState {
   volatile long releasedToEpoch;
 
   /** Returns the summary that this member publishes to the other members. */
-  Notice.State summary() {
+  DatasetMemberStatus.State summary() {
     boolean failing = failure != null;
     boolean live = liveEpoch != 0;
-    return new Notice.State(
-        live, failing, failing && !hasData, live && !facts.unreplicated().isEmpty());
+    return new DatasetMemberStatus.State(
+        live, failing, failing && !hasData, live && !diskStatus.unreplicated().isEmpty());
   }
 }

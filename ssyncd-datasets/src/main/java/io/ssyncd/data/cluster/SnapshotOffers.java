@@ -10,12 +10,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class SnapshotOffers {
   private final String name;
-  private final Cluster cluster;
-  private final LocalSet local;
+  private final DatasetClusterAccess cluster;
+  private final LocalDataset local;
   private final DatasetLeader leader;
   private final LocalDatasetState state;
 
-  SnapshotOffers(Cluster cluster, LocalSet local, DatasetLeader leader, LocalDatasetState state) {
+  SnapshotOffers(
+      DatasetClusterAccess cluster,
+      LocalDataset local,
+      DatasetLeader leader,
+      LocalDatasetState state) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
@@ -24,39 +28,42 @@ final class SnapshotOffers {
   }
 
   /**
-   * Serves {@link RemoteSet#offer}. The leader commits the offer first, so that the snapshot is not
-   * pruned during the transfer.
+   * Serves {@link RemoteDatasetClient#requestOffer}. The leader commits the offer first, so that
+   * the snapshot is not pruned during the transfer.
    *
    * @param held the newest generation that the requesting member has
    * @param preferred a generation whose transfer the requesting member wants to resume
    */
-  Optional<Offered> offer(String member, @Nullable Generation held, @Nullable Generation preferred)
-      throws IOException {
-    Catalogue catalogue = cluster.started(name);
+  Optional<OfferedGeneration> offer(
+      String member, @Nullable Generation held, @Nullable Generation preferred) throws IOException {
+    DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     boolean preferredAvailable =
         preferred != null
             && preferred.isAfter(held)
-            && catalogue.bases().contains(preferred.name())
+            && catalogue.incrementalBases().contains(preferred.name())
             && local.disk.snapshots().contains(preferred.snapshot());
     Generation complete =
         preferredAvailable
             ? preferred
-            : catalogue.newest().isAfter(held) ? local.whole(catalogue) : null;
+            : catalogue.newest().isAfter(held) ? local.newestComplete(catalogue) : null;
     Generation newer = complete != null && complete.isAfter(held) ? complete : null;
-    if (catalogue.live().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
+    if (catalogue.liveMember().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
       cluster.commit(
-          name, catalogue, catalogue.reported(member, held, newer, System.currentTimeMillis()));
+          name,
+          catalogue,
+          catalogue.withReplicaReport(member, held, newer, System.currentTimeMillis()));
     }
     return prepareOffer(newer);
   }
 
   /**
-   * Serves {@link RemoteSet#release}: takes the live dataset offline and offers its final snapshot.
+   * Serves {@link RemoteDatasetClient#requestRelease}: takes the live dataset offline and offers
+   * its final snapshot.
    *
    * @param catalogue the new leader's catalogue, because this member may have stopped Raft already
    */
-  Optional<Offered> release(long epoch, Catalogue catalogue) throws IOException {
-    leader.awaitWriters(() -> epoch < cluster.epoch());
+  Optional<OfferedGeneration> release(long epoch, DatasetCatalogue catalogue) throws IOException {
+    leader.awaitApplicationsStopped(() -> epoch < cluster.epoch());
     if (epoch < Math.max(cluster.epoch(), state.releasedToEpoch)) {
       throw new IOException(
           "the request comes from a former leader; another leader has taken over (the request"
@@ -70,9 +77,10 @@ final class SnapshotOffers {
     return prepareOffer(local.release(catalogue));
   }
 
-  private Optional<Offered> prepareOffer(@Nullable Generation generation) throws IOException {
+  private Optional<OfferedGeneration> prepareOffer(@Nullable Generation generation)
+      throws IOException {
     return generation == null
         ? Optional.empty()
-        : Optional.of(new Offered(generation, local.disk.offer(generation.name())));
+        : Optional.of(new OfferedGeneration(generation, local.disk.offer(generation.name())));
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Coordinates dataset replication in the cluster. The Raft log holds a {@code Catalogue} for each
- * dataset, which records where the dataset is live. On each balancer, a {@code SetLoop} makes the
- * disk match that record. Members only pull data, so a deposed leader cannot overwrite a replica.
- * Start with {@link ClusterData}.
+ * Coordinates dataset replication in the cluster. The Raft log holds a {@code DatasetCatalogue} for
+ * each dataset, which records where the dataset is live. On each balancer, a {@code DatasetWorker}
+ * makes the disk match that record. Members only pull data, so a deposed leader cannot overwrite a
+ * replica. Start with {@link DatasetClusterService}.
  *
  * <p>The leader may take snapshots less often than a standby's {@code data.every} setting
  * specifies. After two such long intervals, the standby calculates the age limit for its readiness

@@ -1,14 +1,14 @@
 package io.ssyncd.data.disk;
 
-import static io.ssyncd.data.disk.Subvolumes.isSubvolume;
+import static io.ssyncd.data.disk.BtrfsSubvolumes.isSubvolume;
 
-import io.ssyncd.data.DataDriver;
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.Snapshot;
-import io.ssyncd.data.disk.Subvolumes.Subvolume;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.disk.BtrfsSubvolumes.Subvolume;
 import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -44,64 +44,64 @@ import org.slf4j.LoggerFactory;
  *       www.lost-7@ssyncd-...}
  * </ul>
  */
-final class BtrfsDriver implements DataDriver {
+final class BtrfsDriver implements DatasetDriver {
   private static final Logger log = LoggerFactory.getLogger(BtrfsDriver.class);
-  private static final String PARTIAL = ".partial";
+  private static final String PARTIAL_SUFFIX = ".partial";
 
   private final Dataset set;
-  private final Program btrfs;
-  private final Subvolumes subvolumes;
-  private final BtrfsAside aside;
+  private final FileSystemCommand btrfs;
+  private final BtrfsSubvolumes subvolumes;
+  private final BtrfsPreservedCopies preservedCopies;
   private final RetiredSubvolume retired;
   private final Path nfsExports;
   private final String prefix;
   private final Path live;
   private final Path copies;
-  private final Path down;
+  private final Path offlinePath;
 
   /**
    * Caches the output of {@code btrfs subvolume show}, because snapshots are immutable and each
    * query starts a process.
    */
-  private final Map<GenerationName, Subvolume> shown = new HashMap<>();
+  private final Map<GenerationName, Subvolume> snapshotInfoCache = new HashMap<>();
 
   /** The latest snapshot of the live subvolume that this driver took; null if there is none. */
-  private @Nullable Capture capture;
+  private @Nullable TakenSnapshot lastTaken;
 
   /**
-   * The result of {@link #snapshot}.
+   * The result of {@link #takeSnapshot}.
    *
    * @param equalTo the snapshot's base if it has no changes, else the snapshot itself
    */
-  private record Capture(GenerationName name, GenerationName equalTo, long transaction) {}
+  private record TakenSnapshot(GenerationName name, GenerationName equalTo, long transaction) {}
 
-  BtrfsDriver(Dataset set, Program btrfs) {
-    this(set, btrfs, RetiredSubvolume.QUARANTINE, KernelUsers.NFS_EXPORTS);
+  BtrfsDriver(Dataset set, FileSystemCommand btrfs) {
+    this(set, btrfs, RetiredSubvolume.QUARANTINE, KernelFileWriters.NFS_EXPORTS);
   }
 
-  BtrfsDriver(Dataset set, Program btrfs, Duration quarantine, Path nfsExports) {
+  BtrfsDriver(Dataset set, FileSystemCommand btrfs, Duration quarantine, Path nfsExports) {
     this.set = set;
     this.btrfs = btrfs;
-    this.subvolumes = new Subvolumes(btrfs);
-    this.aside = new BtrfsAside(set, subvolumes);
-    this.retired = new RetiredSubvolume(set, subvolumes, aside, quarantine);
+    this.subvolumes = new BtrfsSubvolumes(btrfs);
+    this.preservedCopies = new BtrfsPreservedCopies(set, subvolumes);
+    this.retired = new RetiredSubvolume(set, subvolumes, preservedCopies, quarantine);
     this.nfsExports = nfsExports;
     this.prefix = set.name() + "@";
     this.live = Path.of(set.live());
     this.copies = Path.of(set.copies());
-    this.down = copies.resolve(set.name() + ".down");
+    this.offlinePath = copies.resolve(set.name() + ".down");
   }
 
   @Override
   public void check() throws IOException {
     Path above = Objects.requireNonNull(live.getParent());
     Path beside = Files.exists(copies) ? copies : Objects.requireNonNull(copies.getParent());
-    String mount = Mounts.of(above);
-    if (!mount.equals(Mounts.of(beside))) {
-      throw DataException.refused(live + " and " + copies + " must be on the same btrfs mount");
+    String mount = DatasetMountInfo.mountPointContaining(above);
+    if (!mount.equals(DatasetMountInfo.mountPointContaining(beside))) {
+      throw DatasetException.refused(live + " and " + copies + " must be on the same btrfs mount");
     }
-    if (isSubvolume(live) && !mount.equals(Mounts.of(live))) {
-      throw DataException.refused(
+    if (isSubvolume(live) && !mount.equals(DatasetMountInfo.mountPointContaining(live))) {
+      throw DatasetException.refused(
           live
               + " is a mount point, which ssyncd cannot rename. Mount its parent subvolume"
               + " instead");
@@ -121,8 +121,8 @@ final class BtrfsDriver implements DataDriver {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
     deletePartial();
-    setAsideInherited(epoch);
-    retired.review(epoch);
+    preserveSnapshotsWithInheritedUuid(epoch);
+    retired.checkQuarantine(epoch);
   }
 
   /**
@@ -130,11 +130,11 @@ final class BtrfsDriver implements DataDriver {
    * snapshots of a received subvolume the same ID. They can be neither sent nor distinguished, so
    * no other member is known to have their data.
    */
-  private void setAsideInherited(long epoch) throws IOException {
+  private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
         snapshots().stream()
-            .map(Snapshot::name)
-            .filter(name -> Objects.requireNonNull(shown.get(name)).inherited())
+            .map(DatasetSnapshot::name)
+            .filter(name -> Objects.requireNonNull(snapshotInfoCache.get(name)).hasInheritedUuid())
             .toList();
     if (!inherited.isEmpty()) {
       log.warn(
@@ -142,14 +142,14 @@ final class BtrfsDriver implements DataDriver {
               + " them as preserved copies.",
           inherited,
           live);
-      setAside(inherited, epoch);
+      preserveSnapshots(inherited, epoch);
     }
   }
 
   private void deletePartial() throws IOException {
-    for (String name : names()) {
-      if (name.startsWith(prefix) && name.endsWith(PARTIAL)) {
-        Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL.length()));
+    for (String name : listCopiesDirectory()) {
+      if (name.startsWith(prefix) && name.endsWith(PARTIAL_SUFFIX)) {
+        Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL_SUFFIX.length()));
         if (Files.exists(partial)) {
           subvolumes.delete(partial, DeletionProof.incomplete(partial.toString()));
         }
@@ -160,32 +160,33 @@ final class BtrfsDriver implements DataDriver {
 
   @Override
   public @Nullable String liveId() throws IOException {
-    return isSubvolume(writable()) ? show(writable()).id() : null;
+    return isSubvolume(writablePath()) ? show(writablePath()).id() : null;
   }
 
   @Override
-  public List<Snapshot> snapshots() throws IOException {
+  public List<DatasetSnapshot> snapshots() throws IOException {
     List<GenerationName> there =
-        names().stream()
+        listCopiesDirectory().stream()
             .filter(name -> name.startsWith(prefix))
-            .flatMap(name -> GenerationName.ofSnapshot(name.substring(prefix.length())).stream())
+            .flatMap(
+                name -> GenerationName.fromSnapshotName(name.substring(prefix.length())).stream())
             .toList();
-    shown.keySet().retainAll(there);
+    snapshotInfoCache.keySet().retainAll(there);
     for (GenerationName name : there) {
-      if (!shown.containsKey(name)) {
-        shown.put(name, show(path(name)));
+      if (!snapshotInfoCache.containsKey(name)) {
+        snapshotInfoCache.put(name, show(snapshotPath(name)));
       }
     }
-    return shown.entrySet().stream()
+    return snapshotInfoCache.entrySet().stream()
         .sorted(Comparator.comparingLong(each -> each.getValue().number()))
-        .map(each -> new Snapshot(each.getKey(), each.getValue().id(), 0))
+        .map(each -> new DatasetSnapshot(each.getKey(), each.getValue().id(), 0))
         .toList();
   }
 
   @Override
   public String adopt(long epoch) throws IOException {
     if (!isSubvolume(live)) {
-      throw DataException.refused(
+      throw DatasetException.refused(
           live
               + (Files.exists(live)
                   ? " is not a btrfs subvolume. Rename it, run btrfs subvolume create, and move the"
@@ -193,8 +194,8 @@ final class BtrfsDriver implements DataDriver {
                   : " does not exist on this member. Start the dataset on the member that has the"
                       + " data, or run btrfs subvolume create"));
     }
-    capture = null;
-    aside.keep(down, epoch);
+    lastTaken = null;
+    preservedCopies.preserve(offlinePath, epoch);
     rewind(null, epoch);
     return show(live).id();
   }
@@ -202,79 +203,83 @@ final class BtrfsDriver implements DataDriver {
   @Override
   public boolean mayHaveChanged(GenerationName since) throws IOException {
     sync();
-    return capture == null
-        || !capture.equalTo().equals(since)
-        || show(writable()).changed() > capture.transaction();
+    return lastTaken == null
+        || !lastTaken.equalTo().equals(since)
+        || show(writablePath()).changedTransaction() > lastTaken.transaction();
   }
 
   @Override
-  public long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
-    shown.remove(name);
-    capture = null;
-    if (show(writable()).hasReceivedUuid()) {
+  public long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
+    snapshotInfoCache.remove(name);
+    lastTaken = null;
+    if (show(writablePath()).hasReceivedUuid()) {
       // A read-only snapshot would inherit the received UUID, so take a writable snapshot and then
       // make it read-only.
       createAtomically(
           name,
           () -> {
-            btrfs.run("subvolume", "snapshot", writable().toString(), path(name).toString());
-            subvolumes.makeReadOnly(path(name));
+            btrfs.run(
+                "subvolume", "snapshot", writablePath().toString(), snapshotPath(name).toString());
+            subvolumes.makeReadOnly(snapshotPath(name));
           });
     } else {
-      btrfs.run("subvolume", "snapshot", "-r", writable().toString(), path(name).toString());
+      btrfs.run(
+          "subvolume", "snapshot", "-r", writablePath().toString(), snapshotPath(name).toString());
     }
     List<String> send = send(name, base);
     send.add(1, "--no-data");
-    long bytes = btrfs.read(send, BtrfsStream::changedBytes);
-    Subvolume taken = show(path(name));
-    shown.put(name, taken);
-    capture = new Capture(name, bytes == 0 && base != null ? base : name, taken.created());
+    long bytes = btrfs.read(send, BtrfsSendStreamParser::changedBytes);
+    Subvolume taken = show(snapshotPath(name));
+    snapshotInfoCache.put(name, taken);
+    lastTaken =
+        new TakenSnapshot(
+            name, bytes == 0 && base != null ? base : name, taken.createdTransaction());
     return bytes;
   }
 
   @Override
-  public void takeDown(long epoch) throws IOException {
-    long number = show(writable()).number();
-    if (!Files.exists(down)) {
-      SubvolumeUsers.requireNone(live, number);
-      move(live, down);
+  public void takeOffline(long epoch) throws IOException {
+    long number = show(writablePath()).number();
+    if (!Files.exists(offlinePath)) {
+      SubvolumeUsers.requireUnused(live, number);
+      move(live, offlinePath);
     }
-    SubvolumeUsers.requireNone(
-        down,
+    SubvolumeUsers.requireUnused(
+        offlinePath,
         number); // Check again, because a process may have opened the subvolume between the first
-                 // check and the
+    // check and the
     // move.
   }
 
   @Override
-  public void shelve(long epoch) throws IOException {
-    retired.retire(down, capture == null ? 0 : capture.transaction(), nfsExports, epoch);
-    capture = null;
+  public void convertToReplica(long epoch) throws IOException {
+    retired.retire(offlinePath, lastTaken == null ? 0 : lastTaken.transaction(), nfsExports, epoch);
+    lastTaken = null;
   }
 
   @Override
   public void rewind(@Nullable GenerationName to, long epoch) throws IOException {
-    List<GenerationName> all = snapshots().stream().map(Snapshot::name).toList();
-    setAside(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
+    List<GenerationName> all = snapshots().stream().map(DatasetSnapshot::name).toList();
+    preserveSnapshots(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
   }
 
   @Override
-  public String prepare(GenerationName newest, long epoch) throws IOException {
-    clearLivePlace(
+  public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
+    clearLiveLocation(
         epoch); // Clear the live location now, so that a failure occurs before the takeover is
-                // committed to the
+    // committed to the
     // Raft log.
-    aside.keep(down, epoch);
-    capture = null;
-    btrfs.run("subvolume", "snapshot", path(newest).toString(), down.toString());
-    return show(down).id();
+    preservedCopies.preserve(offlinePath, epoch);
+    lastTaken = null;
+    btrfs.run("subvolume", "snapshot", snapshotPath(newest).toString(), offlinePath.toString());
+    return show(offlinePath).id();
   }
 
   @Override
   public void goLive(long epoch) throws IOException {
-    if (Files.exists(down)) {
-      clearLivePlace(epoch);
-      move(down, live);
+    if (Files.exists(offlinePath)) {
+      clearLiveLocation(epoch);
+      move(offlinePath, live);
     }
     if (!isSubvolume(live) || !Files.isWritable(live)) {
       throw new IOException(live + " is not a writable btrfs subvolume");
@@ -282,42 +287,44 @@ final class BtrfsDriver implements DataDriver {
   }
 
   @Override
-  public Offer offer(GenerationName name) throws IOException {
+  public SnapshotOffer offer(GenerationName name) throws IOException {
     Map<String, GenerationName> bases = new HashMap<>();
     snapshots().forEach(each -> bases.put(each.id(), each.name()));
-    Offer.Part part =
-        new Offer.Part("", show(path(name)).id(), List.copyOf(bases.keySet()), Map.of());
-    return new Offer() {
+    SnapshotOffer.Part part =
+        new SnapshotOffer.Part(
+            "", show(snapshotPath(name)).id(), List.copyOf(bases.keySet()), Map.of());
+    return new SnapshotOffer() {
       @Override
       public List<Part> parts() {
         return List.of(part);
       }
 
       @Override
-      public void send(Request request, OutputStream to) throws IOException {
-        btrfs.copy(BtrfsDriver.this.send(name, bases.get(request.base())), to);
+      public void send(StreamRequest request, OutputStream to) throws IOException {
+        btrfs.copyOutputTo(BtrfsDriver.this.send(name, bases.get(request.base())), to);
       }
     };
   }
 
   @Override
-  public void pull(GenerationName name, Offer from, long epoch) throws IOException {
-    Offer.Part part = from.parts().get(0);
+  public void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
+    SnapshotOffer.Part part = from.parts().get(0);
     String base =
         snapshots().stream()
-            .map(Snapshot::id)
-            .filter(part::follows)
+            .map(DatasetSnapshot::id)
+            .filter(part::isReachableFrom)
             .reduce("", (older, newer) -> newer);
     if (base.equals(part.id())) {
       return;
     }
-    aside.keep(
-        path(name), epoch); // An existing snapshot with this name comes from an earlier cluster.
-    shown.remove(name);
+    preservedCopies.preserve(
+        snapshotPath(name),
+        epoch); // An existing snapshot with this name comes from an earlier cluster.
+    snapshotInfoCache.remove(name);
     try {
       receive(name, from, base);
-    } catch (DataException e) {
-      if (base.isEmpty() || DataException.reasonOf(e) != DataException.Reason.BASE_DIFFERS) {
+    } catch (DatasetException e) {
+      if (base.isEmpty() || DatasetException.reasonOf(e) != DatasetException.Reason.BASE_DIFFERS) {
         throw e;
       }
       // On Debian 12, btrfs receive cannot find the source of a reflink when replicating back to a
@@ -328,13 +335,13 @@ final class BtrfsDriver implements DataDriver {
     }
   }
 
-  private void receive(GenerationName name, Offer from, String base) throws IOException {
+  private void receive(GenerationName name, SnapshotOffer from, String base) throws IOException {
     createAtomically(
         name,
         () ->
-            btrfs.feed(
+            btrfs.runWithInput(
                 List.of("receive", "-q", copies.toString()),
-                to -> from.send(new Offer.Request("", base, ""), to)));
+                to -> from.send(new SnapshotOffer.StreamRequest("", base, ""), to)));
   }
 
   private interface Creation {
@@ -347,13 +354,13 @@ final class BtrfsDriver implements DataDriver {
    */
   private void createAtomically(GenerationName name, Creation creation) throws IOException {
     if (Files.exists(
-        path(name),
+        snapshotPath(name),
         LinkOption
             .NOFOLLOW_LINKS)) { // Creating the marker file would cause the existing snapshot to be
-                                // deleted as incomplete.
-      throw new FileAlreadyExistsException(path(name).toString());
+      // deleted as incomplete.
+      throw new FileAlreadyExistsException(snapshotPath(name).toString());
     }
-    Path marker = Files.createFile(Path.of(path(name) + PARTIAL));
+    Path marker = Files.createFile(Path.of(snapshotPath(name) + PARTIAL_SUFFIX));
     try {
       creation.run();
       sync();
@@ -365,40 +372,42 @@ final class BtrfsDriver implements DataDriver {
   }
 
   @Override
-  public void prune(Set<GenerationName> gone, Set<GenerationName> bases) throws IOException {
-    List<Snapshot> held = snapshots();
-    for (GenerationName name : gone) {
+  public void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
+    List<DatasetSnapshot> held = snapshots();
+    for (GenerationName name : obsolete) {
       DeletionProof proof =
-          capture != null && capture.name().equals(name) && !capture.equalTo().equals(name)
-              ? DeletionProof.duplicate(name.snapshot(), !Files.exists(path(capture.equalTo())))
+          lastTaken != null && lastTaken.name().equals(name) && !lastTaken.equalTo().equals(name)
+              ? DeletionProof.duplicate(
+                  name.snapshotName(), !Files.exists(snapshotPath(lastTaken.equalTo())))
               : DeletionProof.superseded(name, held);
-      if (proof.holds()) {
-        subvolumes.delete(path(name), proof);
+      if (proof.isValid()) {
+        subvolumes.delete(snapshotPath(name), proof);
       } else {
-        aside.keep(path(name), proof, name.epoch());
+        preservedCopies.preserve(snapshotPath(name), proof, name.epoch());
       }
     }
   }
 
   @Override
-  public Facts facts() throws IOException {
+  public DiskStatus diskStatus() throws IOException {
     File disk = copies.toFile();
     boolean isLive = isSubvolume(live);
-    boolean stray = !isLive && Files.exists(live, LinkOption.NOFOLLOW_LINKS) && !isEmptyDirectory();
-    return new Facts(
+    boolean stray =
+        !isLive && Files.exists(live, LinkOption.NOFOLLOW_LINKS) && !isLivePathEmptyDirectory();
+    return new DiskStatus(
         disk.getUsableSpace(),
         disk.getTotalSpace(),
-        aside.names(),
+        preservedCopies.names(),
         isLive ? unreplicated() : List.of(),
-        /* bookmarks= */ false,
+        /* supportsBookmarks= */ false,
         stray ? List.of(live.toString()) : List.of(),
         obstacles());
   }
 
   private List<String> unreplicated() throws IOException {
-    String directory = Mounts.real(live).toString();
-    List<String> all = new ArrayList<>(Mounts.within(live));
-    for (String nested : subvolumes.nested(live)) {
+    String directory = DatasetMountInfo.resolveParentLinks(live).toString();
+    List<String> all = new ArrayList<>(DatasetMountInfo.mountPointsWithin(live));
+    for (String nested : subvolumes.listNested(live)) {
       all.add(directory + "/" + nested);
     }
     all.removeIf(path -> set.isKnownUnreplicated(directory, path));
@@ -410,7 +419,8 @@ final class BtrfsDriver implements DataDriver {
     if (!Files.isWritable(above)) {
       return List.of(above + " is missing, read-only or immutable");
     }
-    if (Mounts.within(live).contains(Mounts.real(live).toString())) {
+    if (DatasetMountInfo.mountPointsWithin(live)
+        .contains(DatasetMountInfo.resolveParentLinks(live).toString())) {
       return List.of(live + " is a mount point, which ssyncd cannot rename");
     }
     if (Files.exists(live) && !Files.isSymbolicLink(live) && !Files.isWritable(live)) {
@@ -420,26 +430,26 @@ final class BtrfsDriver implements DataDriver {
   }
 
   @Override
-  public List<String> drop(String name, boolean dryRun) throws IOException {
-    return aside.drop(name, dryRun);
+  public List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException {
+    return preservedCopies.drop(name, dryRun);
   }
 
-  private Path writable() {
-    return Files.exists(down) ? down : live;
+  private Path writablePath() {
+    return Files.exists(offlinePath) ? offlinePath : live;
   }
 
-  private Path path(GenerationName name) {
-    return copies.resolve(prefix + name.snapshot());
+  private Path snapshotPath(GenerationName name) {
+    return copies.resolve(prefix + name.snapshotName());
   }
 
-  private List<String> names() throws IOException {
-    return BtrfsAside.entries(copies);
+  private List<String> listCopiesDirectory() throws IOException {
+    return BtrfsPreservedCopies.listEntryNames(copies);
   }
 
   private List<String> send(GenerationName name, @Nullable GenerationName base) {
-    List<String> send = new ArrayList<>(List.of("send", "-q", path(name).toString()));
+    List<String> send = new ArrayList<>(List.of("send", "-q", snapshotPath(name).toString()));
     if (base != null) {
-      send.addAll(2, List.of("-p", path(base).toString()));
+      send.addAll(2, List.of("-p", snapshotPath(base).toString()));
     }
     return send;
   }
@@ -452,21 +462,22 @@ final class BtrfsDriver implements DataDriver {
    * Moves existing data at the live path into a preserved copy. An empty directory, as installed by
    * packages, is deleted instead.
    */
-  private void clearLivePlace(long epoch) throws IOException {
-    if (isEmptyDirectory()) {
+  private void clearLiveLocation(long epoch) throws IOException {
+    if (isLivePathEmptyDirectory()) {
       Files.delete(live);
     }
-    aside.keep(live, epoch);
+    preservedCopies.preserve(live, epoch);
   }
 
-  private boolean isEmptyDirectory() throws IOException {
+  private boolean isLivePathEmptyDirectory() throws IOException {
     String[] content =
         Files.isSymbolicLink(live) || isSubvolume(live) ? null : live.toFile().list();
     return content != null && content.length == 0;
   }
 
-  private void setAside(List<GenerationName> names, long epoch) throws IOException {
-    aside.keepSnapshots(names.stream().map(name -> Map.entry(name, path(name))).toList(), epoch);
+  private void preserveSnapshots(List<GenerationName> names, long epoch) throws IOException {
+    preservedCopies.preserveSnapshots(
+        names.stream().map(name -> Map.entry(name, snapshotPath(name))).toList(), epoch);
   }
 
   private void sync() throws IOException {

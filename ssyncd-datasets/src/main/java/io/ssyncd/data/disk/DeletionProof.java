@@ -1,31 +1,31 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Snapshot;
 import java.util.List;
 import java.util.stream.Stream;
 
 /**
  * Evidence that data may be destroyed, which every delete, rollback, prune and replace requires.
  * Data is destroyed only if it exists elsewhere, is a superseded generation, or was named in {@code
- * data drop}. The factory methods are the only accepted grounds, and {@link Program#destroy} is the
- * only way to run a destructive command. If a proof is invalid, the driver keeps the data and
- * reports it.
+ * data drop}. The factory methods are the only accepted grounds, and {@link
+ * FileSystemCommand#destroy} is the only way to run a destructive command. If a proof is invalid,
+ * the driver keeps the data and reports it.
  */
 final class DeletionProof {
   private final String subject;
-  private final List<String> doubts;
+  private final List<String> reasonsToKeep;
 
-  private DeletionProof(String subject, List<String> doubts) {
+  private DeletionProof(String subject, List<String> reasonsToKeep) {
     this.subject = subject;
-    this.doubts = doubts;
+    this.reasonsToKeep = reasonsToKeep;
   }
 
   /** Returns the proof for a preserved copy that an operator has requested to drop. */
-  static DeletionProof dropped(Aside aside, String name) {
+  static DeletionProof droppedByOperator(PreservedCopyNames copyNames, String name) {
     return new DeletionProof(name, List.of())
-        .unless(!aside.matches(name), "it is not a preserved copy");
+        .unless(!copyNames.matches(name), "it is not a preserved copy");
   }
 
   /**
@@ -34,16 +34,17 @@ final class DeletionProof {
    *
    * @param held the dataset's snapshots on this disk, oldest first
    */
-  static DeletionProof superseded(GenerationName name, List<Snapshot> held) {
-    List<Snapshot> from = held.stream().dropWhile(each -> !each.name().equals(name)).toList();
+  static DeletionProof superseded(GenerationName name, List<DatasetSnapshot> held) {
+    List<DatasetSnapshot> from =
+        held.stream().dropWhile(each -> !each.name().equals(name)).toList();
     boolean succeeded =
         from.stream()
-            .map(Snapshot::name)
+            .map(DatasetSnapshot::name)
             .anyMatch(later -> later.epoch() != 0 && later.number() > name.number());
     boolean ambiguous =
         !from.isEmpty()
             && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
-    return new DeletionProof(name.snapshot(), List.of())
+    return new DeletionProof(name.snapshotName(), List.of())
         .unless(name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
         .unless(!succeeded, "no later snapshot of the dataset is on this disk")
         .unless(ambiguous, "another snapshot has the same id");
@@ -74,8 +75,8 @@ final class DeletionProof {
   }
 
   /** Adds a reason to keep the data if the condition is true. */
-  DeletionProof unless(boolean condition, String doubt) {
-    return condition ? unless(List.of(doubt)) : this;
+  DeletionProof unless(boolean condition, String reasonToKeep) {
+    return condition ? unless(List.of(reasonToKeep)) : this;
   }
 
   /**
@@ -83,24 +84,27 @@ final class DeletionProof {
    * reason makes the proof invalid.
    */
   DeletionProof unless(List<String> more) {
-    return new DeletionProof(subject, Stream.concat(doubts.stream(), more.stream()).toList());
+    return new DeletionProof(
+        subject, Stream.concat(reasonsToKeep.stream(), more.stream()).toList());
   }
 
-  boolean holds() {
-    return doubts.isEmpty();
+  boolean isValid() {
+    return reasonsToKeep.isEmpty();
   }
 
-  /** Throws with {@link DataException.Reason#REFUSED} if there is any reason to keep the data. */
-  void require() throws DataException {
-    if (!holds()) {
-      throw DataException.refused(toString());
+  /**
+   * Throws with {@link DatasetException.Reason#REFUSED} if there is any reason to keep the data.
+   */
+  void requireValid() throws DatasetException {
+    if (!isValid()) {
+      throw DatasetException.refused(toString());
     }
   }
 
   @Override
   public String toString() {
-    return holds()
+    return isValid()
         ? subject + " can be destroyed"
-        : subject + " is kept because " + String.join(", and ", doubts);
+        : subject + " is kept because " + String.join(", and ", reasonsToKeep);
   }
 }

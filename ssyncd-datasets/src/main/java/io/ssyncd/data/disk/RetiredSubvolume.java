@@ -27,8 +27,8 @@ final class RetiredSubvolume {
    */
   static final Duration QUARANTINE = Duration.ofMinutes(10);
 
-  private final Subvolumes subvolumes;
-  private final BtrfsAside aside;
+  private final BtrfsSubvolumes subvolumes;
+  private final BtrfsPreservedCopies preservedCopies;
   private final Duration quarantine;
   private final Path live;
   private final Path copies;
@@ -38,9 +38,13 @@ final class RetiredSubvolume {
   /** The start of the quarantine. A restart of the daemon restarts the quarantine. */
   private long retiredNanos = System.nanoTime();
 
-  RetiredSubvolume(Dataset set, Subvolumes subvolumes, BtrfsAside aside, Duration quarantine) {
+  RetiredSubvolume(
+      Dataset set,
+      BtrfsSubvolumes subvolumes,
+      BtrfsPreservedCopies preservedCopies,
+      Duration quarantine) {
     this.subvolumes = subvolumes;
-    this.aside = aside;
+    this.preservedCopies = preservedCopies;
     this.quarantine = quarantine;
     this.live = Path.of(set.live());
     this.copies = Path.of(set.copies());
@@ -50,24 +54,25 @@ final class RetiredSubvolume {
 
   /**
    * Starts the quarantine of a subvolume. The previously retired subvolume is left to the next
-   * {@link #review}, so that a handover does not wait for a deletion.
+   * {@link #checkQuarantine}, so that a handover does not wait for a deletion.
    *
-   * @param captured the btrfs transaction of the subvolume's last snapshot; 0 if unknown
+   * @param snapshotTransaction the btrfs transaction of the subvolume's last snapshot; 0 if unknown
    * @param exports the export table of the kernel's NFS server
    */
-  void retire(Path subvolume, long captured, Path exports, long epoch) throws IOException {
+  void retire(Path subvolume, long snapshotTransaction, Path exports, long epoch)
+      throws IOException {
     DeletionProof proof =
-        DeletionProof.duplicate(live.toString(), captured == 0)
-            .unless(contentsAndWriters(subvolume))
+        DeletionProof.duplicate(live.toString(), snapshotTransaction == 0)
+            .unless(findReasonsToKeep(subvolume))
             .unless(
-                KernelUsers.nfsExports(exports, live).stream()
+                KernelFileWriters.nfsExports(exports, live).stream()
                     .map(export -> "NFS clients of " + export + " may still write to it")
                     .toList());
-    if (!proof.holds()) {
-      aside.keep(subvolume, proof, epoch);
+    if (!proof.isValid()) {
+      preservedCopies.preserve(subvolume, proof, epoch);
       return;
     }
-    Path retired = copies.resolve(prefix + captured);
+    Path retired = copies.resolve(prefix + snapshotTransaction);
     Files.move(subvolume, retired, StandardCopyOption.ATOMIC_MOVE);
     retiredNanos = System.nanoTime();
     subvolumes.makeReadOnly(retired);
@@ -77,28 +82,32 @@ final class RetiredSubvolume {
    * Turns each retired subvolume into a preserved copy if it has changed, or deletes it if its
    * quarantine is over.
    */
-  void review(long epoch) throws IOException {
+  void checkQuarantine(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();
-    for (String name : BtrfsAside.entries(copies)) {
-      Matcher captured = naming.matcher(name);
-      if (captured.matches()) {
-        all.put(Long.valueOf(captured.group(1)), copies.resolve(name));
+    for (String name : BtrfsPreservedCopies.listEntryNames(copies)) {
+      Matcher snapshotTransaction = naming.matcher(name);
+      if (snapshotTransaction.matches()) {
+        all.put(Long.valueOf(snapshotTransaction.group(1)), copies.resolve(name));
       }
     }
     boolean expired = System.nanoTime() - retiredNanos >= quarantine.toNanos();
     for (Map.Entry<Long, Path> each : all.entrySet()) {
-      review(each.getValue(), each.getKey(), expired || each.getKey() < all.lastKey(), epoch);
+      checkQuarantine(
+          each.getValue(), each.getKey(), expired || each.getKey() < all.lastKey(), epoch);
     }
   }
 
-  private void review(Path retired, long captured, boolean over, long epoch) throws IOException {
-    List<String> doubts = over ? contentsAndWriters(retired) : List.of();
+  private void checkQuarantine(
+      Path retired, long snapshotTransaction, boolean quarantineOver, long epoch)
+      throws IOException {
+    List<String> reasonsToKeep = quarantineOver ? findReasonsToKeep(retired) : List.of();
     subvolumes.sync(copies);
-    boolean changed = subvolumes.show(retired).changed() > captured;
-    DeletionProof proof = DeletionProof.duplicate("The former " + live, changed).unless(doubts);
-    if (!proof.holds()) {
-      aside.keep(retired, proof, epoch);
-    } else if (over) {
+    boolean changed = subvolumes.show(retired).changedTransaction() > snapshotTransaction;
+    DeletionProof proof =
+        DeletionProof.duplicate("The former " + live, changed).unless(reasonsToKeep);
+    if (!proof.isValid()) {
+      preservedCopies.preserve(retired, proof, epoch);
+    } else if (quarantineOver) {
       subvolumes.delete(retired, proof);
     }
   }
@@ -107,16 +116,16 @@ final class RetiredSubvolume {
    * Returns the reasons why the last snapshot may lack some of the subvolume's data, such as nested
    * subvolumes or active writers.
    */
-  private List<String> contentsAndWriters(Path subvolume) throws IOException {
-    if (!SubvolumeUsers.areVisible()) {
+  private List<String> findReasonsToKeep(Path subvolume) throws IOException {
+    if (!SubvolumeUsers.canInspectOtherProcesses()) {
       return List.of(
           "the daemon lacks CAP_SYS_PTRACE and cannot tell whether a process still writes to the"
               + " subvolume");
     }
-    if (!subvolumes.nested(subvolume).isEmpty()) {
+    if (!subvolumes.listNested(subvolume).isEmpty()) {
       return List.of("it contains subvolumes");
     }
-    return SubvolumeUsers.find(subvolume, subvolumes.show(subvolume).number()).stream()
+    return SubvolumeUsers.findAnyUser(subvolume, subvolumes.show(subvolume).number()).stream()
         .map(user -> "it is in use by " + user)
         .toList();
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;
@@ -28,23 +28,23 @@ final class SubvolumeUsers {
   private static final int CAP_SYS_PTRACE = 19;
 
   private final Object device;
-  private final long number;
-  private final List<KernelUsers.User> loopDevices;
+  private final long subvolumeId;
+  private final List<KernelFileWriters.KernelWriter> loopDevices;
 
   /** The mount tables that were searched. All processes of a namespace share one. */
-  private final Set<String> searched = new HashSet<>();
+  private final Set<String> searchedMountTables = new HashSet<>();
 
-  private SubvolumeUsers(Path subvolume, long number) throws IOException {
+  private SubvolumeUsers(Path subvolume, long subvolumeId) throws IOException {
     this.device = Files.getAttribute(subvolume, "unix:dev");
-    this.number = number;
-    this.loopDevices = KernelUsers.loopDevices();
+    this.subvolumeId = subvolumeId;
+    this.loopDevices = KernelFileWriters.loopDevices();
   }
 
   /**
    * Returns whether this process has CAP_SYS_PTRACE. Without it, other users' processes would
    * appear to have no open files.
    */
-  static boolean areVisible() throws IOException {
+  static boolean canInspectOtherProcesses() throws IOException {
     return Files.readAllLines(Path.of("/proc/self/status"), StandardCharsets.ISO_8859_1).stream()
         .filter(line -> line.startsWith("CapEff:"))
         .map(line -> new BigInteger(line.substring("CapEff:".length()).strip(), 16))
@@ -52,26 +52,30 @@ final class SubvolumeUsers {
   }
 
   /**
-   * Throws with {@link DataException.Reason#BUSY} if a process, mount or device uses the subvolume.
+   * Throws with {@link DatasetException.Reason#BUSY} if a process, mount or device uses the
+   * subvolume.
    */
-  static void requireNone(Path subvolume, long number) throws IOException {
-    Optional<String> user = find(subvolume, number);
+  static void requireUnused(Path subvolume, long subvolumeId) throws IOException {
+    Optional<String> user = findAnyUser(subvolume, subvolumeId);
     if (user.isPresent()) {
-      throw new DataException(DataException.Reason.BUSY, subvolume + " is in use by " + user.get());
+      throw new DatasetException(
+          DatasetException.Reason.BUSY, subvolume + " is in use by " + user.get());
     }
   }
 
   /** Returns a description of one process, mount or device that uses the subvolume, if any. */
-  static Optional<String> find(Path subvolume, long number) throws IOException {
-    List<String> mounts = Mounts.within(subvolume);
+  static Optional<String> findAnyUser(Path subvolume, long subvolumeId) throws IOException {
+    List<String> mounts = DatasetMountInfo.mountPointsWithin(subvolume);
     if (!mounts.isEmpty()) {
       return Optional.of("the mount at " + mounts.get(0));
     }
-    SubvolumeUsers users = new SubvolumeUsers(subvolume, number);
-    return ProcessHandle.allProcesses().flatMap(each -> users.of(each).stream()).findFirst();
+    SubvolumeUsers users = new SubvolumeUsers(subvolume, subvolumeId);
+    return ProcessHandle.allProcesses()
+        .flatMap(each -> users.describeUseBy(each).stream())
+        .findFirst();
   }
 
-  private Optional<String> of(ProcessHandle handle) {
+  private Optional<String> describeUseBy(ProcessHandle handle) {
     Path process = Path.of("/proc/" + handle.pid());
     List<Path> files = new ArrayList<>(List.of(process.resolve("cwd")));
     String mounts = "";
@@ -91,20 +95,20 @@ final class SubvolumeUsers {
     boolean mounted =
         mounts
             .lines()
-            .filter(line -> line.contains(",subvolid=" + number + ","))
-            .anyMatch(line -> isInSubvolume(root + Mounts.mountPoint(line)));
+            .filter(line -> line.contains(",subvolid=" + subvolumeId + ","))
+            .anyMatch(line -> isInSubvolume(root + DatasetMountInfo.parseMountPoint(line)));
     if (mounted || files.stream().map(Path::toString).anyMatch(this::isInSubvolume)) {
       String command = handle.info().command().map(name -> " (" + name + ")").orElse("");
       return Optional.of("process " + handle.pid() + command);
     }
-    if (!searched.add(mounts)) {
+    if (!searchedMountTables.add(mounts)) {
       return Optional.empty();
     }
     // Try each path in both mount namespaces, because a container's overlay refers to a directory
     // on the host.
-    return Stream.concat(loopDevices.stream(), KernelUsers.overlays(mounts).stream())
+    return Stream.concat(loopDevices.stream(), KernelFileWriters.overlays(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
-        .map(KernelUsers.User::name)
+        .map(KernelFileWriters.KernelWriter::name)
         .findFirst();
   }
 

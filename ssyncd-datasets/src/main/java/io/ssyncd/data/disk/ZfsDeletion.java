@@ -1,8 +1,8 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.disk.ZfsPart.Mark;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +15,7 @@ final class ZfsDeletion {
   private static final Logger log = LoggerFactory.getLogger(ZfsDeletion.class);
 
   private final ZfsPool pool;
-  private final Program zfs;
+  private final FileSystemCommand zfs;
 
   ZfsDeletion(ZfsPool pool) {
     this.pool = pool;
@@ -26,10 +26,11 @@ final class ZfsDeletion {
    * Discards a dataset's partially received stream. Its snapshots and current contents are
    * unaffected.
    */
-  void abortReceive(ZfsPart part) throws IOException {
-    pool.listAnew();
+  void abortReceive(ZfsDatasetInfo part) throws IOException {
+    pool.invalidateCache();
     // A failed receive may already have removed its partial stream, or even the new dataset.
-    if (pool.exists(part.name()) && !pool.get("receive_resume_token", part.name()).equals("-")) {
+    if (pool.exists(part.name())
+        && !pool.getProperty("receive_resume_token", part.name()).equals("-")) {
       zfs.destroy(DeletionProof.incomplete(part.name()), "receive", "-A", part.name());
     }
   }
@@ -42,27 +43,28 @@ final class ZfsDeletion {
     if (!pool.exists(pool.incoming)) {
       return;
     }
-    pool.listAnew();
-    List<ZfsPart> copy = pool.tree(pool.copy);
-    Set<String> origins = pool.origins();
+    pool.invalidateCache();
+    List<ZfsDatasetInfo> copy = pool.listTree(pool.replica);
+    Set<String> origins = pool.cloneOrigins();
     DeletionProof proof = DeletionProof.incomplete(pool.incoming);
-    for (ZfsPart part : pool.tree(pool.incoming)) {
+    for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       proof =
           proof
-              .unless(pinned(part.snapshots(), origins))
-              .unless(notFromTransfer(part.ours(), copy));
+              .unless(describePinnedSnapshots(part.snapshots(), origins))
+              .unless(reasonsNotFromPartialTransfer(part.managedSnapshots(), copy));
       proof =
           part.path().isEmpty()
               ? proof.unless(
-                  part.own().contains("mountpoint"), "its ZFS mountpoint property has been set")
-              : proof.unless(changes(part));
+                  part.localProperties().contains("mountpoint"),
+                  "its ZFS mountpoint property has been set")
+              : proof.unless(findUnsnapshottedChanges(part));
     }
-    if (proof.holds()) {
+    if (proof.isValid()) {
       zfs.destroy(proof, "destroy", "-r", pool.incoming);
     } else {
       log.warn(
           "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", proof);
-      pool.setAside(pool.incoming, epoch);
+      pool.preserve(pool.incoming, epoch);
     }
   }
 
@@ -72,17 +74,17 @@ final class ZfsDeletion {
    *
    * @return false if the dataset has other data; it is then unchanged
    */
-  boolean rollBack(String dataset, Mark to) throws IOException {
-    pool.listAnew();
-    ZfsPart part = pool.tree(dataset).get(0);
-    List<Mark> ahead =
+  boolean rollBack(String dataset, SnapshotOrBookmark to) throws IOException {
+    pool.invalidateCache();
+    ZfsDatasetInfo part = pool.listTree(dataset).get(0);
+    List<SnapshotOrBookmark> ahead =
         part.snapshots().stream().filter(each -> each.transaction() > to.transaction()).toList();
     DeletionProof proof =
         DeletionProof.incomplete(dataset)
-            .unless(notFromTransfer(ahead, pool.tree(pool.copy)))
-            .unless(pinned(ahead, pool.origins()))
-            .unless(changes(part));
-    if (!proof.holds()) {
+            .unless(reasonsNotFromPartialTransfer(ahead, pool.listTree(pool.replica)))
+            .unless(describePinnedSnapshots(ahead, pool.cloneOrigins()))
+            .unless(findUnsnapshottedChanges(part));
+    if (!proof.isValid()) {
       log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
       return false;
     }
@@ -94,22 +96,22 @@ final class ZfsDeletion {
    * Returns the reasons why a dataset may have data that its last generation lacks. That includes
    * its intent log and the later snapshots of other tools.
    */
-  List<String> changes(ZfsPart part) throws IOException {
-    List<Mark> ours = part.ours();
+  List<String> findUnsnapshottedChanges(ZfsDatasetInfo part) throws IOException {
+    List<SnapshotOrBookmark> ours = part.managedSnapshots();
     if (ours.isEmpty()) {
       return List.of(part.name() + " is not part of any replicated snapshot");
     }
     if (part.isMounted()) {
       return List.of(part.name() + " is mounted");
     }
-    Mark last = ours.get(ours.size() - 1);
+    SnapshotOrBookmark last = ours.get(ours.size() - 1);
     try {
-      pool.intentLogs.replayCopy(part);
-      return differs(part, last)
+      pool.intentLogs.replayUnlessEncrypted(part);
+      return hasChangedSince(part, last)
           ? List.of(part.name() + " has changed since " + last.name())
           : List.of();
-    } catch (DataException e) {
-      if (DataException.reasonOf(e) != DataException.Reason.FAILED) {
+    } catch (DatasetException e) {
+      if (DatasetException.reasonOf(e) != DatasetException.Reason.FAILED) {
         throw e;
       }
       return List.of(part.name() + " cannot be compared: " + e.getMessage());
@@ -120,16 +122,16 @@ final class ZfsDeletion {
    * Compares a dataset with a snapshot by taking a temporary snapshot. Only a send stream
    * distinguishes real changes from ZFS's own bookkeeping.
    */
-  private boolean differs(ZfsPart part, Mark last) throws IOException {
-    String probe = part.name() + "@" + ZfsPool.PROBE;
+  private boolean hasChangedSince(ZfsDatasetInfo part, SnapshotOrBookmark last) throws IOException {
+    String probe = part.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
     if (pool.exists(probe)) {
       zfs.destroy(DeletionProof.incomplete(probe), "destroy", probe);
     }
-    if (pool.isOpenZfs() && pool.written(last.name(), part.name()) == 0) {
+    if (pool.isOpenZfs() && pool.bytesWrittenSince(last.name(), part.name()) == 0) {
       return false;
     }
     zfs.run("snapshot", probe);
-    boolean differs = pool.difference(last.name(), probe) > 0;
+    boolean differs = pool.changedBytesBetween(last.name(), probe) > 0;
     zfs.destroy(DeletionProof.incomplete(probe), "destroy", probe);
     return differs;
   }
@@ -138,20 +140,23 @@ final class ZfsDeletion {
    * Returns a reason for each snapshot that does not come from an interrupted transfer. The top
    * dataset is received last, so any generation that it has was transferred completely.
    */
-  private static List<String> notFromTransfer(List<Mark> snapshots, List<ZfsPart> copy) {
-    List<String> doubts = new ArrayList<>();
-    for (Mark each : snapshots) {
+  private static List<String> reasonsNotFromPartialTransfer(
+      List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> copy) {
+    List<String> reasonsToKeep = new ArrayList<>();
+    for (SnapshotOrBookmark each : snapshots) {
       GenerationName name = each.generation().orElse(null);
       if (name == null || name.epoch() == 0) {
-        doubts.add(each.name() + " is not a snapshot that ssyncd replicates");
+        reasonsToKeep.add(each.name() + " is not a snapshot that ssyncd replicates");
       } else if (!copy.isEmpty() && copy.get(0).snapshot(name).isPresent()) {
-        doubts.add(each.name() + " comes from a completed transfer, not from an interrupted one");
+        reasonsToKeep.add(
+            each.name() + " comes from a completed transfer, not from an interrupted one");
       }
     }
-    return doubts;
+    return reasonsToKeep;
   }
 
-  private static List<String> pinned(List<Mark> snapshots, Set<String> origins) {
+  private static List<String> describePinnedSnapshots(
+      List<SnapshotOrBookmark> snapshots, Set<String> origins) {
     return snapshots.stream()
         .filter(each -> each.held() || origins.contains(each.name()))
         .map(each -> each.name() + " has a hold or a clone")

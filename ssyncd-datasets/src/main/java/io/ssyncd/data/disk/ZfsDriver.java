@@ -1,12 +1,12 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataDriver;
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.Snapshot;
-import io.ssyncd.data.disk.ZfsPart.Mark;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -24,38 +24,38 @@ import org.jspecify.annotations.Nullable;
  * The driver for a ZFS dataset and its descendants. The same dataset tree serves as replica and as
  * live dataset, and is renamed between the two locations.
  */
-final class ZfsDriver implements DataDriver {
-  private static final Comparator<ZfsPart> MOUNT_ORDER =
-      Comparator.comparing(part -> part.value("mountpoint"));
+final class ZfsDriver implements DatasetDriver {
+  private static final Comparator<ZfsDatasetInfo> MOUNT_ORDER =
+      Comparator.comparing(part -> part.propertyValue("mountpoint"));
 
   private final Dataset set;
   private final ZfsPool pool;
-  private final Program zfs;
-  private final ZfsLayout layout;
+  private final FileSystemCommand zfs;
+  private final ZfsReplicaLayout layout;
 
   /** The latest snapshot that this driver took, if it equals its base; else null. */
   private ZfsPruning.@Nullable Duplicate duplicate;
 
-  ZfsDriver(Dataset set, Program zfs) {
-    this(set, zfs, ZfsMountTable.OWN);
+  ZfsDriver(Dataset set, FileSystemCommand zfs) {
+    this(set, zfs, ZfsMountTable.CURRENT_PROCESS);
   }
 
-  ZfsDriver(Dataset set, Program zfs, ZfsMountTable mounts) {
+  ZfsDriver(Dataset set, FileSystemCommand zfs, ZfsMountTable mounts) {
     this.set = set;
     this.pool = new ZfsPool(set, zfs, mounts);
     this.zfs = zfs;
-    this.layout = new ZfsLayout(pool);
+    this.layout = new ZfsReplicaLayout(pool);
   }
 
   @Override
   public void beginStep() {
-    zfs.listings.beginStep();
+    zfs.outputCache.beginStep();
   }
 
   @Override
   public void check() throws IOException {
-    if (Mounts.areHidden()) {
-      throw DataException.refused(
+    if (DatasetMountInfo.areMountsHiddenFromHost()) {
+      throw DatasetException.refused(
           "the daemon runs in a private mount namespace, so other programs would not see its"
               + " mounts. Install the systemd drop-in data-zfs.conf, and remove ReadWritePaths from"
               + " other drop-ins");
@@ -63,31 +63,33 @@ final class ZfsDriver implements DataDriver {
     String above = ZfsPool.parent(pool.live);
     for (String needed : List.of(above, ZfsPool.parent(pool.copies))) {
       if (!pool.exists(needed)) {
-        throw DataException.refused(
+        throw DatasetException.refused(
             needed + " does not exist. Check that its ZFS pool is imported");
       }
     }
     boolean made = pool.exists(pool.copies);
-    if (made && !pool.get("mountpoint", pool.copies).equals("none")) {
-      throw DataException.refused(
+    if (made && !pool.getProperty("mountpoint", pool.copies).equals("none")) {
+      throw DatasetException.refused(
           "the replicas must not be mounted. Run zfs set mountpoint=none readonly=on "
               + pool.copies);
     }
     if (pool.isOpenZfs()
-        && !pool.get("encryptionroot", pool.exists(pool.live) ? pool.live : above)
-            .equals(pool.get("encryptionroot", made ? pool.copies : ZfsPool.parent(pool.copies)))) {
-      throw DataException.refused(
+        && !pool.getProperty("encryptionroot", pool.exists(pool.live) ? pool.live : above)
+            .equals(
+                pool.getProperty(
+                    "encryptionroot", made ? pool.copies : ZfsPool.parent(pool.copies)))) {
+      throw DatasetException.refused(
           pool.live + " and " + pool.copies + " must have the same encryption root");
     }
   }
 
   @Override
   public void recover(long epoch) throws IOException {
-    if (pool.names().isEmpty() && !pool.exists(pool.copies)) {
+    if (pool.childNamesInCopies().isEmpty() && !pool.exists(pool.copies)) {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
     pool.intentLogs.unmountLeftovers();
-    layout.finish(epoch);
+    layout.completePendingChanges(epoch);
   }
 
   @Override
@@ -96,10 +98,11 @@ final class ZfsDriver implements DataDriver {
   }
 
   @Override
-  public List<Snapshot> snapshots() throws IOException {
-    List<ZfsPart> tree = pool.set();
-    List<Snapshot> all = new ArrayList<>();
-    for (Mark top : tree.isEmpty() ? List.<Mark>of() : tree.get(0).ours()) {
+  public List<DatasetSnapshot> snapshots() throws IOException {
+    List<ZfsDatasetInfo> tree = pool.replicaOrLiveTree();
+    List<DatasetSnapshot> all = new ArrayList<>();
+    for (SnapshotOrBookmark top :
+        tree.isEmpty() ? List.<SnapshotOrBookmark>of() : tree.get(0).managedSnapshots()) {
       GenerationName name = top.generation().orElseThrow();
       String parts =
           tree.stream()
@@ -107,7 +110,7 @@ final class ZfsDriver implements DataDriver {
                   part -> part.snapshot(name).map(its -> part.path() + "@" + its.guid()).stream())
               .collect(Collectors.joining("\n"));
       all.add(
-          new Snapshot(
+          new DatasetSnapshot(
               name,
               top.guid(),
               UUID.nameUUIDFromBytes(parts.getBytes(StandardCharsets.UTF_8))
@@ -118,10 +121,10 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public String adopt(long epoch) throws IOException {
-    String guid = liveParts().get(0).guid();
-    ZfsPull.dropPartial(pool, epoch);
-    if (pool.exists(pool.copy)) {
-      pool.setAside(pool.copy, epoch);
+    String guid = requireReplicableLiveParts().get(0).guid();
+    ZfsPull.discardPartialTransfers(pool, epoch);
+    if (pool.exists(pool.replica)) {
+      pool.preserve(pool.replica, epoch);
     }
     return guid;
   }
@@ -131,31 +134,31 @@ final class ZfsDriver implements DataDriver {
     // Use "written@SNAPSHOT", because plain "written" counts from the latest snapshot of any tool.
     return !pool.isOpenZfs()
         || !pool
-            .listing(
+            .cachedQuery(
                 "get",
                 "-Hpr",
                 "-t",
                 "filesystem,volume",
                 "-o",
                 "value",
-                "written@" + since.snapshot(),
+                "written@" + since.snapshotName(),
                 pool.live)
             .stream()
             .allMatch("0"::equals);
   }
 
   @Override
-  public long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
-    List<ZfsPart> parts = liveParts();
-    mountByUsAlone(parts);
+  public long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
+    List<ZfsDatasetInfo> parts = requireReplicableLiveParts();
+    disableAutomaticMount(parts);
     duplicate = null;
-    zfs.run("snapshot", "-r", pool.live + "@" + name.snapshot());
+    zfs.run("snapshot", "-r", pool.live + "@" + name.snapshotName());
     long bytes = 0;
-    for (ZfsPart part : parts) {
+    for (ZfsDatasetInfo part : parts) {
       bytes +=
           base == null || part.snapshot(base).isEmpty()
-              ? Long.parseLong(pool.get("referenced", part.at(name)))
-              : pool.difference(part.at(base), part.at(name));
+              ? Long.parseLong(pool.getProperty("referenced", part.snapshotName(name)))
+              : pool.changedBytesBetween(part.snapshotName(base), part.snapshotName(name));
     }
     if (bytes == 0 && base != null) {
       duplicate = new ZfsPruning.Duplicate(name, base);
@@ -164,173 +167,178 @@ final class ZfsDriver implements DataDriver {
   }
 
   @Override
-  public void takeDown(long epoch) throws IOException {
-    List<ZfsPart> parts = pool.tree(pool.live);
-    mountByUsAlone(parts);
-    Optional<String> overlay = pool.mounts.overlayOn(pool.live);
+  public void takeOffline(long epoch) throws IOException {
+    List<ZfsDatasetInfo> parts = pool.listTree(pool.live);
+    disableAutomaticMount(parts);
+    Optional<String> overlay = pool.mounts.findOverlayOn(pool.live);
     if (overlay.isPresent()) {
-      throw new DataException(
-          DataException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
+      throw new DatasetException(
+          DatasetException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    boolean stranger =
+    boolean isUnrelatedDataset =
         pool.exists(
-            pool.copy); // If the replica exists, the dataset at the live location must be an
-                        // unrelated one.
-    if (!stranger) {
-      for (ZfsPart part :
+            pool.replica); // If the replica exists, the dataset at the live location must be an
+    // unrelated one.
+    if (!isUnrelatedDataset) {
+      for (ZfsDatasetInfo part :
           parts) { // Replay the intent log, so that the final snapshot contains every write that
-                   // fsync
+        // fsync
         // acknowledged.
         pool.intentLogs.replay(part);
       }
     }
-    Deque<ZfsPart> unmounted = new ArrayDeque<>();
+    Deque<ZfsDatasetInfo> unmounted = new ArrayDeque<>();
     try {
-      for (ZfsPart part :
-          parts.stream().filter(ZfsPart::isMounted).sorted(MOUNT_ORDER.reversed()).toList()) {
+      for (ZfsDatasetInfo part :
+          parts.stream()
+              .filter(ZfsDatasetInfo::isMounted)
+              .sorted(MOUNT_ORDER.reversed())
+              .toList()) {
         zfs.run("unmount", part.name());
         unmounted.push(part);
       }
-    } catch (DataException e) {
-      for (ZfsPart part :
+    } catch (DatasetException e) {
+      for (ZfsDatasetInfo part :
           unmounted) { // Mount the child again, because its files would otherwise be written into
-                       // its parent
+        // its parent
         // dataset.
         zfs.run("mount", part.name());
       }
       throw e;
     }
-    if (stranger) {
-      pool.setAside(pool.live, epoch);
+    if (isUnrelatedDataset) {
+      pool.preserve(pool.live, epoch);
     }
   }
 
   @Override
-  public void shelve(long epoch) throws IOException {
-    zfs.run("rename", pool.live, pool.copy);
+  public void convertToReplica(long epoch) throws IOException {
+    zfs.run("rename", pool.live, pool.replica);
   }
 
   @Override
   public void rewind(@Nullable GenerationName to, long epoch) throws IOException {
-    ZfsPull.dropPartial(pool, epoch);
+    ZfsPull.discardPartialTransfers(pool, epoch);
     if (to != null) {
       layout.rewind(to, epoch);
-    } else if (pool.exists(pool.copy)) {
-      layout.setCopyAside(epoch);
+    } else if (pool.exists(pool.replica)) {
+      layout.preserveEntireReplica(epoch);
     }
   }
 
   @Override
-  public String prepare(GenerationName newest, long epoch) throws IOException {
-    pool.listAnew();
-    ZfsPull.dropPartial(pool, epoch);
-    for (ZfsPart part : pool.tree(pool.copy)) {
-      Mark whole = part.snapshot(newest).orElse(null);
+  public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
+    pool.invalidateCache();
+    ZfsPull.discardPartialTransfers(pool, epoch);
+    for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
+      SnapshotOrBookmark whole = part.snapshot(newest).orElse(null);
       if (whole != null
-          && part.after(whole).stream().anyMatch(each -> each.generation().isPresent())
+          && part.snapshotsAfter(whole).stream().anyMatch(each -> each.generation().isPresent())
           && !new ZfsDeletion(pool).rollBack(part.name(), whole)) {
         layout.rewind(newest, epoch);
         break;
       }
     }
     new ZfsMountPoints(set, pool)
-        .clear(
+        .preserveStrayFiles(
             epoch); // Clear the mount points now, so that a failure occurs before the takeover is
-                    // committed to the
+    // committed to the
     // Raft log.
-    String guid = pool.guid(pool.copy);
+    String guid = pool.guid(pool.replica);
     if (guid == null) {
-      throw new IOException("the replica " + pool.copy + " no longer exists");
+      throw new IOException("the replica " + pool.replica + " no longer exists");
     }
     return guid;
   }
 
   @Override
   public void goLive(long epoch) throws IOException {
-    if (pool.exists(pool.copy)) {
-      takeDownStranger(epoch);
-      new ZfsMountPoints(set, pool).clear(epoch);
-      zfs.run("rename", pool.copy, pool.live);
-    } else if (!unmounted().isEmpty()) {
-      new ZfsMountPoints(set, pool).clear(epoch);
+    if (pool.exists(pool.replica)) {
+      preserveUnrelatedLiveDataset(epoch);
+      new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
+      zfs.run("rename", pool.replica, pool.live);
+    } else if (!unmountedParts().isEmpty()) {
+      new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
     }
-    for (ZfsPart part : unmounted()) {
+    for (ZfsDatasetInfo part : unmountedParts()) {
       zfs.run("mount", part.name());
     }
-    if (!unmounted().isEmpty()) {
+    if (!unmountedParts().isEmpty()) {
       throw new IOException(pool.live + " or one of its child datasets is not mounted");
     }
   }
 
-  private void takeDownStranger(long epoch) throws IOException {
+  private void preserveUnrelatedLiveDataset(long epoch) throws IOException {
     if (pool.exists(pool.live)) {
-      takeDown(epoch);
+      takeOffline(epoch);
     }
   }
 
-  private List<ZfsPart> unmounted() throws IOException {
-    return pool.tree(pool.live).stream()
+  private List<ZfsDatasetInfo> unmountedParts() throws IOException {
+    return pool.listTree(pool.live).stream()
         .filter(part -> part.isMountable() && !part.isMounted())
         .sorted(MOUNT_ORDER)
         .toList();
   }
 
   @Override
-  public Offer offer(GenerationName name) throws IOException {
-    return new ZfsOffer(pool, name, pool.set());
+  public SnapshotOffer offer(GenerationName name) throws IOException {
+    return new ZfsOffer(pool, name, pool.replicaOrLiveTree());
   }
 
   @Override
-  public void pull(GenerationName name, Offer from, long epoch) throws IOException {
+  public void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
     new ZfsPull(pool, name, from, epoch).run();
   }
 
   @Override
-  public void prune(Set<GenerationName> gone, Set<GenerationName> bases) throws IOException {
-    pool.listAnew();
-    new ZfsPruning(pool, snapshots(), duplicate).run(gone, bases);
+  public void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
+    pool.invalidateCache();
+    new ZfsPruning(pool, snapshots(), duplicate).run(obsolete, bases);
   }
 
   @Override
-  public Facts facts() throws IOException {
-    List<String> space = pool.listing("get", "-Hp", "-o", "value", "available,used", pool.name());
+  public DiskStatus diskStatus() throws IOException {
+    List<String> space =
+        pool.cachedQuery("get", "-Hp", "-o", "value", "available,used", pool.poolName());
     long free = Long.parseLong(space.get(0));
     ZfsMountPoints points = new ZfsMountPoints(set, pool);
-    return new Facts(
+    return new DiskStatus(
         free,
         free + Long.parseLong(space.get(1)),
-        new ZfsAside(pool).names(),
-        points.unreplicated(),
+        new ZfsPreservedCopies(pool).names(),
+        points.unreplicatedMounts(),
         pool.isOpenZfs(),
-        points.strays(),
-        points.obstacles());
+        points.mountPointsWithStrayFiles(),
+        points.findMountObstacles());
   }
 
   @Override
-  public List<String> drop(String aside, boolean dryRun) throws IOException {
-    return new ZfsAside(pool).drop(aside, dryRun);
+  public List<String> dropPreservedCopy(String preservedCopy, boolean dryRun) throws IOException {
+    return new ZfsPreservedCopies(pool).drop(preservedCopy, dryRun);
   }
 
   /**
    * Returns the live dataset and its descendants. Throws if the dataset is missing or cannot be
    * replicated, such as a volume.
    */
-  private List<ZfsPart> liveParts() throws IOException {
-    List<ZfsPart> parts = pool.tree(pool.live);
+  private List<ZfsDatasetInfo> requireReplicableLiveParts() throws IOException {
+    List<ZfsDatasetInfo> parts = pool.listTree(pool.live);
     if (parts.isEmpty()) {
-      throw DataException.refused(pool.live + " does not exist on this member");
+      throw DatasetException.refused(pool.live + " does not exist on this member");
     }
-    if (parts.size() > Dataset.MOST_PARTS) {
-      throw DataException.refused(
+    if (parts.size() > Dataset.MAX_PARTS) {
+      throw DatasetException.refused(
           pool.live
               + " has "
               + parts.size()
               + " ZFS datasets, but the limit is "
-              + Dataset.MOST_PARTS);
+              + Dataset.MAX_PARTS);
     }
-    for (ZfsPart part : parts) {
-      if (!part.value("type").equals("filesystem") || part.value("mountpoint").equals("legacy")) {
-        throw DataException.refused(
+    for (ZfsDatasetInfo part : parts) {
+      if (!part.propertyValue("type").equals("filesystem")
+          || part.propertyValue("mountpoint").equals("legacy")) {
+        throw DatasetException.refused(
             part.name()
                 + " is a volume or has mountpoint=legacy, which ssyncd cannot mount on another"
                 + " member");
@@ -343,9 +351,9 @@ final class ZfsDriver implements DataDriver {
    * Sets {@code canmount=noauto}, so that a booting host mounts nothing before the Raft log
    * confirms where the dataset is live.
    */
-  private void mountByUsAlone(List<ZfsPart> parts) throws IOException {
-    for (ZfsPart part : parts) {
-      if (part.value("canmount").equals("on")) {
+  private void disableAutomaticMount(List<ZfsDatasetInfo> parts) throws IOException {
+    for (ZfsDatasetInfo part : parts) {
+      if (part.propertyValue("canmount").equals("on")) {
         zfs.run("set", "canmount=noauto", part.name());
       }
     }

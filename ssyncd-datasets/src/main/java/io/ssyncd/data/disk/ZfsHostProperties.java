@@ -1,6 +1,6 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -23,9 +23,9 @@ final class ZfsHostProperties {
   private static final Set<String> RESERVATIONS = Set.of("reservation", "refreservation");
   private static final Set<String> QUOTAS = Set.of("quota", "refquota");
 
-  private final Program zfs;
+  private final FileSystemCommand zfs;
 
-  ZfsHostProperties(Program zfs) {
+  ZfsHostProperties(FileSystemCommand zfs) {
     this.zfs = zfs;
   }
 
@@ -33,16 +33,20 @@ final class ZfsHostProperties {
    * Copies the properties that are set on a dataset and are not replicated. Reservations are moved,
    * so that the pool does not reserve the space twice. The call can be repeated after a crash.
    */
-  void handOver(String from, String to) throws IOException {
+  void transferProperties(String from, String to) throws IOException {
     for (String name :
-        zfs.look(List.of("get", "-H", "-s", "local,received", "-o", "property", "all", from))) {
-      if (!ZfsPart.isCarried(name) && !SKIPPED.contains(name) && !name.startsWith("ssyncd:")) {
+        zfs.runReadOnly(
+            List.of("get", "-H", "-s", "local,received", "-o", "property", "all", from))) {
+      if (!ZfsDatasetInfo.isReplicatedProperty(name)
+          && !SKIPPED.contains(name)
+          && !name.startsWith("ssyncd:")) {
         // Read each property with its own command, because the value of a user property can contain
         // tabs and newlines.
-        String value = String.join("\n", zfs.look(List.of("get", "-Hpo", "value", name, from)));
+        String value =
+            String.join("\n", zfs.runReadOnly(List.of("get", "-Hpo", "value", name, from)));
         try {
-          handOver(name, value, from, to);
-        } catch (DataException e) {
+          transferProperties(name, value, from, to);
+        } catch (DatasetException e) {
           log.warn(
               "Could not copy the ZFS property {} from {} to the dataset that replaces it. Set the"
                   + " property manually: {}",
@@ -54,7 +58,8 @@ final class ZfsHostProperties {
     }
   }
 
-  private void handOver(String name, String value, String from, String to) throws IOException {
+  private void transferProperties(String name, String value, String from, String to)
+      throws IOException {
     if (value.equals("0") && (RESERVATIONS.contains(name) || QUOTAS.contains(name))) {
       return;
     }
@@ -65,7 +70,7 @@ final class ZfsHostProperties {
     try {
       zfs.run("set", name + "=" + value, to);
       zfs.run("set", name + "=none", from);
-    } catch (DataException e) {
+    } catch (DatasetException e) {
       log.debug(
           "The pool has too little free space for the ZFS reservations of both the old and the new"
               + " replica.",

@@ -1,6 +1,6 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.disk.ZfsMountTable.Mount;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,8 +24,8 @@ final class ZfsIntentLogs {
   private static final Pattern MOUNT_POINT = Pattern.compile(".*/" + PREFIX + "[^/]+/mnt");
 
   private final ZfsPool pool;
-  private final Program mount = new Program(List.of("mount"));
-  private final Program umount = new Program(List.of("umount"));
+  private final FileSystemCommand mount = new FileSystemCommand(List.of("mount"));
+  private final FileSystemCommand umount = new FileSystemCommand(List.of("umount"));
 
   /**
    * The GUIDs of the datasets whose intent logs were replayed. Memory suffices, because a host
@@ -38,9 +38,9 @@ final class ZfsIntentLogs {
   }
 
   /** Replays a dataset's intent log unless this process has already done so. */
-  void replayOnce(ZfsPart part) throws IOException {
+  void replayOnce(ZfsDatasetInfo part) throws IOException {
     if (!replayed.contains(part.guid())) {
-      replayCopy(part);
+      replayUnlessEncrypted(part);
     }
   }
 
@@ -50,7 +50,7 @@ final class ZfsIntentLogs {
    * user accounting. An encrypted replica has an intent log only if an operator mounted it or
    * release 1.0.0 took it offline.
    */
-  void replayCopy(ZfsPart part) throws IOException {
+  void replayUnlessEncrypted(ZfsDatasetInfo part) throws IOException {
     if (!part.isEncrypted()) {
       replay(part);
     }
@@ -60,8 +60,8 @@ final class ZfsIntentLogs {
    * Replays an unmounted dataset's intent log by briefly mounting it read-only in a directory that
    * only root can read.
    */
-  void replay(ZfsPart part) throws IOException {
-    if (!pool.isOpenZfs() || part.isMounted() || !part.value("type").equals("filesystem")) {
+  void replay(ZfsDatasetInfo part) throws IOException {
+    if (!pool.isOpenZfs() || part.isMounted() || !part.propertyValue("type").equals("filesystem")) {
       return;
     }
     Path point = Files.createDirectory(Files.createTempDirectory(PREFIX).resolve("mnt"));
@@ -69,11 +69,11 @@ final class ZfsIntentLogs {
       // Call mount(8) without its helper, because "zfs mount" and mount.zfs accept only the
       // dataset's own mount point.
       mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", part.name(), point.toString());
-    } catch (DataException e) {
+    } catch (DatasetException e) {
       remove(point);
       if (!String.valueOf(e.getMessage()).contains("already mounted")) {
-        throw new DataException(
-            DataException.Reason.FAILED,
+        throw new DatasetException(
+            DatasetException.Reason.FAILED,
             "cannot replay the intent log of " + part.name() + ": " + e.getMessage());
       }
       log.debug(
@@ -92,7 +92,7 @@ final class ZfsIntentLogs {
    */
   void unmountLeftovers() throws IOException {
     for (Mount each : pool.mounts.read()) {
-      if (MOUNT_POINT.matcher(each.point()).matches() && pool.isOfSet(each.source())) {
+      if (MOUNT_POINT.matcher(each.point()).matches() && pool.isManagedDataset(each.source())) {
         unmount(Path.of(each.point()));
       }
     }
@@ -100,7 +100,7 @@ final class ZfsIntentLogs {
 
   private void unmount(Path point) throws IOException {
     umount.run("-cin", point.toString());
-    pool.listAnew();
+    pool.invalidateCache();
     remove(point);
   }
 

@@ -2,8 +2,8 @@ package io.ssyncd.data.disk;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.disk.ZfsMountTable.Mount;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
@@ -25,43 +25,44 @@ import java.util.stream.Collectors;
 final class ZfsMountPoints {
   private final Dataset set;
   private final ZfsPool pool;
-  private final List<ZfsPart> tree;
+  private final List<ZfsDatasetInfo> tree;
   private final List<Mount> mounts;
-  private final List<Point> points = new ArrayList<>();
+  private final List<MountPoint> points = new ArrayList<>();
 
   /** The path at which a dataset is mounted when it is live, with symbolic links resolved. */
-  private record Point(ZfsPart part, Path path) {}
+  private record MountPoint(ZfsDatasetInfo part, Path path) {}
 
   /** Determines the mount points of the replica, or of the live dataset if there is no replica. */
   ZfsMountPoints(Dataset set, ZfsPool pool) throws IOException {
     this.set = set;
     this.pool = pool;
-    this.tree = pool.set();
+    this.tree = pool.replicaOrLiveTree();
     this.mounts = pool.mounts.read();
     String above = ZfsPool.parent(pool.live);
     if (tree.isEmpty() || !pool.exists(above)) {
       return;
     }
-    Map<String, String> planned = new HashMap<>(Map.of(above, pool.get("mountpoint", above)));
-    for (ZfsPart part : tree) {
+    Map<String, String> planned =
+        new HashMap<>(Map.of(above, pool.getProperty("mountpoint", above)));
+    for (ZfsDatasetInfo part : tree) {
       String name = pool.live + part.path();
       String parent = ZfsPool.parent(name);
       String point =
-          part.own().contains("mountpoint")
-              ? part.value("mountpoint")
+          part.localProperties().contains("mountpoint")
+              ? part.propertyValue("mountpoint")
               : planned.getOrDefault(parent, "none") + name.substring(parent.length());
       planned.put(name, point);
-      if (point.startsWith("/") && !part.value("canmount").equals("off")) {
-        points.add(new Point(part, real(Path.of(point))));
+      if (point.startsWith("/") && !part.propertyValue("canmount").equals("off")) {
+        points.add(new MountPoint(part, resolveLinks(Path.of(point))));
       }
     }
   }
 
   /** Returns the mount points that contain local files which mounting the dataset would hide. */
-  List<String> strays() throws IOException {
+  List<String> mountPointsWithStrayFiles() throws IOException {
     List<String> strays = new ArrayList<>();
-    for (Point point : exposed()) {
-      if (hasFiles(point, point.path(), file(point.path()))) {
+    for (MountPoint point : unmountedTopLevelPoints()) {
+      if (hasFiles(point, point.path(), localPath(point.path()))) {
         strays.add(point.path().toString());
       }
     }
@@ -69,64 +70,66 @@ final class ZfsMountPoints {
   }
 
   /** Returns the reasons why the dataset could not be mounted on this host. */
-  List<String> obstacles() throws IOException {
+  List<String> findMountObstacles() throws IOException {
     List<String> obstacles = new ArrayList<>();
     String above = ZfsPool.parent(pool.live);
     if (!pool.exists(above)) {
       obstacles.add(above + " does not exist");
-    } else if (!tree.isEmpty() && points.isEmpty() && !tree.get(0).own().contains("mountpoint")) {
+    } else if (!tree.isEmpty()
+        && points.isEmpty()
+        && !tree.get(0).localProperties().contains("mountpoint")) {
       obstacles.add(
           "the dataset could not be mounted on this member, because its ZFS parent "
               + above
               + " has no mount point");
     }
     tree.stream()
-        .filter(part -> part.value("keystatus").equals("unavailable"))
+        .filter(part -> part.propertyValue("keystatus").equals("unavailable"))
         .findFirst()
         .ifPresent(
             part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
-    for (Point point : exposed()) {
-      if (!Files.exists(file(point.path()), NOFOLLOW_LINKS)) {
+    for (MountPoint point : unmountedTopLevelPoints()) {
+      if (!Files.exists(localPath(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
-        while (!Files.exists(file(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
+        while (!Files.exists(localPath(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
           existing = existing.getParent();
         }
-        if (!Files.isDirectory(file(existing)) || !Files.isWritable(file(existing))) {
+        if (!Files.isDirectory(localPath(existing)) || !Files.isWritable(localPath(existing))) {
           obstacles.add(
               point.path() + " cannot be created, because " + existing + " is not writable");
         }
       }
     }
-    obstacles.addAll(immovable(strays()));
+    obstacles.addAll(findMoveObstacles(mountPointsWithStrayFiles()));
     return obstacles;
   }
 
   /**
    * Moves local files at the mount points into preserved copies. Throws with {@link
-   * DataException.Reason#REFUSED} if some cannot be moved.
+   * DatasetException.Reason#REFUSED} if some cannot be moved.
    */
-  void clear(long epoch) throws IOException {
-    List<String> strays = strays();
-    List<String> immovable = immovable(strays);
+  void preserveStrayFiles(long epoch) throws IOException {
+    List<String> strays = mountPointsWithStrayFiles();
+    List<String> immovable = findMoveObstacles(strays);
     if (!immovable.isEmpty()) {
-      throw DataException.refused(String.join("; ", immovable));
+      throw DatasetException.refused(String.join("; ", immovable));
     }
     for (String stray : strays) {
-      new ZfsAside(pool).keepFiles(stray, epoch);
+      new ZfsPreservedCopies(pool).preserveFiles(stray, epoch);
       Files.createDirectories(
-          file(
+          localPath(
               Path.of(
                   stray))); // Create the directory again, because the configured mount point may be
-                            // a symbolic link to
+      // a symbolic link to
       // it.
     }
   }
 
   /** Returns the mount points of other file systems inside the live dataset. */
-  List<String> unreplicated() {
+  List<String> unreplicatedMounts() {
     Set<String> own =
         mounts.stream()
-            .filter(mount -> mount.isOf(pool.live))
+            .filter(mount -> mount.belongsTo(pool.live))
             .map(Mount::id)
             .collect(Collectors.toSet());
     return mounts.stream()
@@ -143,10 +146,10 @@ final class ZfsMountPoints {
    * Returns the mount points that are directories of the host's own file systems and have no
    * dataset mounted on them yet.
    */
-  private List<Point> exposed() {
+  private List<MountPoint> unmountedTopLevelPoints() {
     List<Path> mounted =
         mounts.stream()
-            .filter(mount -> mount.isOf(pool.live) || mount.isOf(pool.copy))
+            .filter(mount -> mount.belongsTo(pool.live) || mount.belongsTo(pool.replica))
             .map(mount -> Path.of(mount.point()))
             .toList();
     return points.stream()
@@ -154,20 +157,21 @@ final class ZfsMountPoints {
         .filter(
             point ->
                 points.stream()
-                    .map(Point::path)
+                    .map(MountPoint::path)
                     .noneMatch(
                         other -> point.path().startsWith(other) && !point.path().equals(other)))
         .toList();
   }
 
-  private List<String> immovable(List<String> strays) {
+  private List<String> findMoveObstacles(List<String> strays) {
     List<String> reasons = new ArrayList<>();
     for (String stray : strays) {
       Path parent = Path.of(stray).getParent();
       if (parent == null || mounts.stream().anyMatch(mount -> mount.point().equals(stray))) {
         reasons.add("another non-empty file system is mounted at " + stray);
-      } else if (!Files.isWritable(file(parent))
-          || (Files.exists(file(Path.of(stray))) && !Files.isWritable(file(Path.of(stray))))) {
+      } else if (!Files.isWritable(localPath(parent))
+          || (Files.exists(localPath(Path.of(stray)))
+              && !Files.isWritable(localPath(Path.of(stray))))) {
         reasons.add(
             "the files in "
                 + stray
@@ -181,7 +185,7 @@ final class ZfsMountPoints {
    * Returns whether a directory tree contains any file. Empty directories do not count, because
    * packages and earlier mounts leave them behind.
    */
-  private boolean hasFiles(Point point, Path path, Path file) throws IOException {
+  private boolean hasFiles(MountPoint point, Path path, Path file) throws IOException {
     if (!Files.isDirectory(file, NOFOLLOW_LINKS)) {
       return Files.exists(file, NOFOLLOW_LINKS);
     }
@@ -204,23 +208,23 @@ final class ZfsMountPoints {
    * Returns whether the configuration lists a path as unreplicated. Paths in a child dataset are
    * matched by the child's ZFS name, wherever it is mounted.
    */
-  private boolean isKnownUnreplicated(Point point, Path path) {
+  private boolean isKnownUnreplicated(MountPoint point, Path path) {
     return path.startsWith(point.path())
         && set.isKnownUnreplicated("", point.part().path() + "/" + point.path().relativize(path));
   }
 
-  private Path file(Path path) {
-    return pool.mounts.file(path.toString());
+  private Path localPath(Path path) {
+    return pool.mounts.localPath(path.toString());
   }
 
   /**
    * Resolves the symbolic links in a path that need not exist, because the mount table contains
    * resolved paths.
    */
-  private static Path real(Path path) throws IOException {
+  private static Path resolveLinks(Path path) throws IOException {
     Path parent = path.getParent();
     return Files.exists(path) || parent == null
         ? path.toRealPath()
-        : real(parent).resolve(path.getFileName());
+        : resolveLinks(parent).resolve(path.getFileName());
   }
 }

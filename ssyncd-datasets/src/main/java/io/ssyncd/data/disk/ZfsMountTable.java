@@ -14,7 +14,7 @@ import java.util.Optional;
  *     command
  */
 record ZfsMountTable(Path process) {
-  static final ZfsMountTable OWN = new ZfsMountTable(Path.of("/proc/self"));
+  static final ZfsMountTable CURRENT_PROCESS = new ZfsMountTable(Path.of("/proc/self"));
 
   /**
    * One line of the mount table.
@@ -27,7 +27,7 @@ record ZfsMountTable(Path process) {
      * Returns whether the mount's source is the given dataset, a descendant, or a snapshot of
      * either.
      */
-    boolean isOf(String dataset) {
+    boolean belongsTo(String dataset) {
       return source.equals(dataset)
           || source.startsWith(dataset + "/")
           || source.startsWith(dataset + "@");
@@ -36,17 +36,17 @@ record ZfsMountTable(Path process) {
 
   /** Returns all mounts, oldest first. */
   List<Mount> read() throws IOException {
-    return text().lines().map(ZfsMountTable::parse).toList();
+    return readMountInfo().lines().map(ZfsMountTable::parse).toList();
   }
 
   /**
    * Returns an overlay mount that writes into the dataset or a descendant, if any. Such an overlay
    * does not make the unmount fail, so it must be detected separately.
    */
-  Optional<String> overlayOn(String dataset) throws IOException {
-    List<Mount> own = read().stream().filter(mount -> mount.isOf(dataset)).toList();
-    for (KernelUsers.User overlay : KernelUsers.overlays(text())) {
-      String upper = Mounts.resolved(overlay.path()) + "/";
+  Optional<String> findOverlayOn(String dataset) throws IOException {
+    List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();
+    for (KernelFileWriters.KernelWriter overlay : KernelFileWriters.overlays(readMountInfo())) {
+      String upper = DatasetMountInfo.resolveAllLinks(overlay.path()) + "/";
       if (own.stream().anyMatch(mount -> upper.startsWith(mount.point() + "/"))) {
         return Optional.of(overlay.name());
       }
@@ -54,7 +54,7 @@ record ZfsMountTable(Path process) {
     return Optional.empty();
   }
 
-  private String text() throws IOException {
+  private String readMountInfo() throws IOException {
     return new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
   }
 
@@ -62,13 +62,17 @@ record ZfsMountTable(Path process) {
    * Translates an absolute path in the mount namespace of the {@code zfs} command into a path that
    * this process can access.
    */
-  Path file(String path) {
-    return equals(OWN) ? Path.of(path) : Path.of(process + "/root", path);
+  Path localPath(String path) {
+    return equals(CURRENT_PROCESS) ? Path.of(path) : Path.of(process + "/root", path);
   }
 
   private static Mount parse(String line) {
     String[] fields = line.split(" ", -1);
     String source = line.substring(line.indexOf(" - ") + 3).split(" ", -1)[1];
-    return new Mount(fields[0], fields[1], Mounts.mountPoint(line), Mounts.unescape(source));
+    return new Mount(
+        fields[0],
+        fields[1],
+        DatasetMountInfo.parseMountPoint(line),
+        DatasetMountInfo.unescape(source));
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.disk.ZfsPart.Mark;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
@@ -32,44 +32,46 @@ import org.slf4j.LoggerFactory;
  * </ul>
  */
 final class ZfsPool {
-  /** The snapshot property that stores {@link Mark#place}, prefixed with a dot. */
-  static final String PLACE = "ssyncd:place";
+  /**
+   * The snapshot property that stores {@link SnapshotOrBookmark#targetPath}, prefixed with a dot.
+   */
+  static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 
   /** The property of the {@link #incoming} dataset that names a completely received generation. */
-  static final String COMPLETE = "ssyncd:complete";
+  static final String COMPLETE_PROPERTY = "ssyncd:complete";
 
   /** The name of a snapshot that exists only for a comparison. No listing includes it. */
-  static final String PROBE = "ssyncd-probe";
+  static final String PROBE_SNAPSHOT = "ssyncd-probe";
 
   /** The size of a ZFS send stream that has only a begin and an end record. */
-  private static final long EMPTY_STREAM = 624;
+  private static final long EMPTY_STREAM_BYTES = 624;
 
   /**
    * A {@code written} value up to this size may be only ZFS's own bookkeeping rather than a real
    * change.
    */
-  private static final long SURELY_CHANGED = 1 << 20;
+  private static final long CERTAIN_CHANGE_BYTES = 1 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(ZfsPool.class);
 
-  final Program zfs;
+  final FileSystemCommand zfs;
   final String live;
   final String copies;
-  final String copy;
+  final String replica;
   final String incoming;
-  final Aside aside;
+  final PreservedCopyNames copyNames;
   final ZfsMountTable mounts;
   final ZfsIntentLogs intentLogs;
   private volatile @Nullable Boolean openZfs;
 
-  ZfsPool(Dataset set, Program zfs, ZfsMountTable mounts) {
+  ZfsPool(Dataset set, FileSystemCommand zfs, ZfsMountTable mounts) {
     this.mounts = mounts;
     this.zfs = zfs;
     this.live = set.live();
     this.copies = set.copies();
-    this.copy = copies + "/" + set.name();
-    this.incoming = copy + ".incoming";
-    this.aside = new Aside(set.name());
+    this.replica = copies + "/" + set.name();
+    this.incoming = replica + ".incoming";
+    this.copyNames = new PreservedCopyNames(set.name());
     this.intentLogs = new ZfsIntentLogs(this);
   }
 
@@ -81,13 +83,13 @@ final class ZfsPool {
    * Returns whether a ZFS dataset belongs to the live dataset, its replica or one of its preserved
    * copies.
    */
-  boolean isOfSet(String dataset) {
+  boolean isManagedDataset(String dataset) {
     return (dataset + "/").startsWith(live + "/")
-        || (dataset + "/").startsWith(copy + "/")
-        || dataset.startsWith(copy + ".");
+        || (dataset + "/").startsWith(replica + "/")
+        || dataset.startsWith(replica + ".");
   }
 
-  String name() {
+  String poolName() {
     return live.substring(0, live.indexOf('/'));
   }
 
@@ -98,32 +100,32 @@ final class ZfsPool {
   boolean isOpenZfs() throws IOException {
     Boolean known = openZfs;
     if (known == null) {
-      known = listing("get", "-H", "-o", "property", "all", name()).contains("written");
+      known = cachedQuery("get", "-H", "-o", "property", "all", poolName()).contains("written");
       openZfs = known;
     }
     return known;
   }
 
-  String get(String property, String of) throws IOException {
-    return listing("get", "-Hp", "-o", "value", property, of).get(0);
+  String getProperty(String property, String of) throws IOException {
+    return cachedQuery("get", "-Hp", "-o", "value", property, of).get(0);
   }
 
   /** Returns the output of a read-only {@code zfs} command, from the cache if possible. */
-  List<String> listing(String... command) throws IOException {
-    return zfs.listings.of(List.of(command), zfs::look);
+  List<String> cachedQuery(String... command) throws IOException {
+    return zfs.outputCache.get(List.of(command), zfs::runReadOnly);
   }
 
   /**
    * Discards the cached listings. Call this before a destructive command, because another tool may
    * have taken snapshots since the last listing.
    */
-  void listAnew() {
-    zfs.listings.forget();
+  void invalidateCache() {
+    zfs.outputCache.invalidate();
   }
 
   /** Returns a dataset's GUID, or null if the dataset does not exist. */
   @Nullable String guid(String dataset) throws IOException {
-    return listed(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
+    return cachedQueryIfExists(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
         .findAny()
         .orElse(null);
   }
@@ -133,16 +135,17 @@ final class ZfsPool {
   }
 
   /** Returns the names of the direct children of {@link #copies}. */
-  List<String> names() throws IOException {
-    return listed(List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
+  List<String> childNamesInCopies() throws IOException {
+    return cachedQueryIfExists(
+            List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
         .stream()
         .filter(name -> !name.equals(copies))
         .map(name -> name.substring(copies.length() + 1))
         .toList();
   }
 
-  void setAside(String dataset, long epoch) throws IOException {
-    zfs.run("rename", dataset, copies + "/" + aside.lost(epoch, takenNames()));
+  void preserve(String dataset, long epoch) throws IOException {
+    zfs.run("rename", dataset, copies + "/" + copyNames.newLostName(epoch, takenNames()));
   }
 
   /**
@@ -151,82 +154,84 @@ final class ZfsPool {
    */
   List<String> takenNames() throws IOException {
     Stream<String> snapshots =
-        set().stream()
+        replicaOrLiveTree().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
-            .filter(aside::matches);
-    return Stream.concat(names().stream(), snapshots).distinct().toList();
+            .filter(copyNames::matches);
+    return Stream.concat(childNamesInCopies().stream(), snapshots).distinct().toList();
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
-  List<ZfsPart> set() throws IOException {
-    List<ZfsPart> parts = tree(copy);
-    return parts.isEmpty() ? tree(live) : parts;
+  List<ZfsDatasetInfo> replicaOrLiveTree() throws IOException {
+    List<ZfsDatasetInfo> parts = listTree(replica);
+    return parts.isEmpty() ? listTree(live) : parts;
   }
 
   /** Returns the snapshots in the pool that have clones. */
-  Set<String> origins() throws IOException {
-    return new HashSet<>(listing("list", "-Hr", "-t", "filesystem", "-o", "origin", name()));
+  Set<String> cloneOrigins() throws IOException {
+    return new HashSet<>(
+        cachedQuery("list", "-Hr", "-t", "filesystem", "-o", "origin", poolName()));
   }
 
   /** Returns the bytes written to a dataset or snapshot since a snapshot. OpenZFS only. */
-  long written(String since, String of) throws IOException {
-    return Long.parseLong(get("written" + since.substring(since.indexOf('@')), of));
+  long bytesWrittenSince(String since, String of) throws IOException {
+    return Long.parseLong(getProperty("written" + since.substring(since.indexOf('@')), of));
   }
 
   /**
    * Returns the approximate number of bytes by which two snapshots differ; 0 only if they are
    * identical.
    */
-  long difference(String older, String newer) throws IOException {
+  long changedBytesBetween(String older, String newer) throws IOException {
     List<String> send = new ArrayList<>(List.of("send", "-i", older, newer));
     if (isOpenZfs()) {
-      long written = written(older, newer);
-      if (written == 0 || written > SURELY_CHANGED) {
+      long written = bytesWrittenSince(older, newer);
+      if (written == 0 || written > CERTAIN_CHANGE_BYTES) {
         return written;
       }
       send.add(1, "-L"); // OpenZFS 2.3 requires -L once the feature large_microzap is active.
     }
-    return zfs.copy(send, OutputStream.nullOutputStream()) - EMPTY_STREAM;
+    return zfs.copyOutputTo(send, OutputStream.nullOutputStream()) - EMPTY_STREAM_BYTES;
   }
 
   /**
    * Returns a dataset and its descendants, parents first. The list is empty if the dataset does not
    * exist.
    */
-  List<ZfsPart> tree(String top) throws IOException {
+  List<ZfsDatasetInfo> listTree(String top) throws IOException {
     List<String> get =
-        new ArrayList<>(List.of("get", "-Hpr", "guid,createtxg,userrefs," + PLACE, top));
+        new ArrayList<>(
+            List.of("get", "-Hpr", "guid,createtxg,userrefs," + TARGET_PATH_PROPERTY, top));
     if (isOpenZfs()) {
       get.addAll(2, List.of("-t", "all"));
     }
-    SortedMap<String, Properties> all = properties(listed(get));
+    SortedMap<String, Properties> all = parseProperties(cachedQueryIfExists(get));
     List<String> datasets =
         all.keySet().stream().filter(name -> !name.contains("@") && !name.contains("#")).toList();
     if (datasets.isEmpty()) {
       return List.of();
     }
     List<String> wanted = new ArrayList<>(List.of("guid", "type", "mounted", "canmount"));
-    wanted.addAll(ZfsPart.CARRIED);
+    wanted.addAll(ZfsDatasetInfo.REPLICATED_PROPERTIES);
     if (isOpenZfs()) {
-      wanted.addAll(ZfsPart.CARRIED_BY_OPENZFS);
+      wanted.addAll(ZfsDatasetInfo.REPLICATED_OPENZFS_PROPERTIES);
       wanted.addAll(List.of("receive_resume_token", "encryptionroot", "keystatus"));
     }
     List<String> describe = new ArrayList<>(List.of("get", "-Hp", String.join(",", wanted)));
     describe.addAll(datasets);
-    List<ZfsPart> parts = new ArrayList<>();
-    properties(zfs.listings.of(describe, zfs::look))
+    List<ZfsDatasetInfo> parts = new ArrayList<>();
+    parseProperties(zfs.outputCache.get(describe, zfs::runReadOnly))
         .forEach(
             (name, its) ->
                 parts.add(
-                    new ZfsPart(
+                    new ZfsDatasetInfo(
                         name,
                         name.substring(top.length()),
                         its.required("guid"),
                         its.values(),
                         its.own(),
-                        marks(all, name + "@"),
-                        marks(all, name + "#"))));
+                        snapshotsOrBookmarks(all, name + "@"),
+                        snapshotsOrBookmarks(all, name + "#"))));
     return parts;
   }
 
@@ -239,7 +244,7 @@ final class ZfsPool {
   /**
    * Parses the output of {@code zfs get}, whose lines contain the name, property, value and source.
    */
-  private static SortedMap<String, Properties> properties(List<String> lines) {
+  private static SortedMap<String, Properties> parseProperties(List<String> lines) {
     SortedMap<String, Properties> all = new TreeMap<>();
     for (String line : lines) {
       String[] fields = line.split("\t", -1);
@@ -255,22 +260,23 @@ final class ZfsPool {
     return all;
   }
 
-  private static List<Mark> marks(SortedMap<String, Properties> all, String prefix) {
-    List<Mark> marks = new ArrayList<>();
+  private static List<SnapshotOrBookmark> snapshotsOrBookmarks(
+      SortedMap<String, Properties> all, String prefix) {
+    List<SnapshotOrBookmark> marks = new ArrayList<>();
     all.subMap(prefix, prefix + Character.MAX_VALUE)
         .forEach(
             (name, its) -> {
-              String place = its.values().get(PLACE);
+              String place = its.values().get(TARGET_PATH_PROPERTY);
               marks.add(
-                  new Mark(
+                  new SnapshotOrBookmark(
                       name,
                       its.required("guid"),
                       Long.parseLong(its.required("createtxg")),
                       place == null ? null : place.substring(1),
                       !its.values().getOrDefault("userrefs", "0").equals("0")));
             });
-    marks.removeIf(each -> each.name().endsWith("@" + PROBE));
-    marks.sort(Comparator.comparingLong(Mark::transaction));
+    marks.removeIf(each -> each.name().endsWith("@" + PROBE_SNAPSHOT));
+    marks.sort(Comparator.comparingLong(SnapshotOrBookmark::transaction));
     return marks;
   }
 
@@ -278,14 +284,14 @@ final class ZfsPool {
    * Returns a command's cached output, or an empty list if the dataset in its last argument does
    * not exist.
    */
-  private List<String> listed(List<String> command) throws IOException {
-    return zfs.listings.of(command, this::lookIfThere);
+  private List<String> cachedQueryIfExists(List<String> command) throws IOException {
+    return zfs.outputCache.get(command, this::queryIfExists);
   }
 
-  private List<String> lookIfThere(List<String> command) throws IOException {
+  private List<String> queryIfExists(List<String> command) throws IOException {
     try {
-      return zfs.look(command);
-    } catch (DataException e) {
+      return zfs.runReadOnly(command);
+    } catch (DatasetException e) {
       if (!String.valueOf(e.getMessage())
           .contains("'" + command.get(command.size() - 1) + "': dataset does not exist")) {
         throw e;

@@ -1,10 +1,10 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
-import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetException.Reason;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.disk.ZfsPart.Mark;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -48,12 +48,12 @@ final class ZfsPull {
   private static final int MAX_REPLACED_COPIES = 2;
 
   private final ZfsPool pool;
-  private final Program zfs;
-  private final ZfsLayout layout;
+  private final FileSystemCommand zfs;
+  private final ZfsReplicaLayout layout;
   private final ZfsDeletion deletion;
   private final GenerationName name;
-  private final Offer from;
-  private final List<Offer.Part> offered;
+  private final SnapshotOffer from;
+  private final List<SnapshotOffer.Part> offered;
   private final long epoch;
 
   /**
@@ -61,7 +61,7 @@ final class ZfsPull {
    * incremental streams from one that never had any, such as on failback after the large files were
    * deleted.
    */
-  private final Set<String> unfit = ConcurrentHashMap.newKeySet();
+  private final Set<String> needsFullCopy = ConcurrentHashMap.newKeySet();
 
   /**
    * The planned transfer of one offered dataset.
@@ -70,12 +70,13 @@ final class ZfsPull {
    * @param target the existing receiving dataset; null if it is new
    * @param base the GUID of the incremental base snapshot; empty for a full transfer
    */
-  private record Transfer(Offer.Part part, String into, @Nullable ZfsPart target, String base) {}
+  private record Transfer(
+      SnapshotOffer.Part part, String into, @Nullable ZfsDatasetInfo target, String base) {}
 
-  ZfsPull(ZfsPool pool, GenerationName name, Offer from, long epoch) {
+  ZfsPull(ZfsPool pool, GenerationName name, SnapshotOffer from, long epoch) {
     this.pool = pool;
     this.zfs = pool.zfs;
-    this.layout = new ZfsLayout(pool);
+    this.layout = new ZfsReplicaLayout(pool);
     this.deletion = new ZfsDeletion(pool);
     this.name = name;
     this.from = from;
@@ -88,7 +89,7 @@ final class ZfsPull {
       try {
         runOnce();
         return;
-      } catch (ZfsReceive.SnapshotRace e) {
+      } catch (ZfsReceive.SnapshotRaceException e) {
         if (attempt == MAX_ATTEMPTS) {
           throw e;
         }
@@ -98,26 +99,26 @@ final class ZfsPull {
   }
 
   private void runOnce() throws IOException {
-    pool.listAnew();
-    checkOffer();
+    pool.invalidateCache();
+    validateOffer();
     try {
       resume();
       transfer();
-    } catch (DataException e) {
-      if (DataException.reasonOf(e) == Reason.FULL) {
-        dropPartial(pool, epoch);
+    } catch (DatasetException e) {
+      if (DatasetException.reasonOf(e) == Reason.FULL) {
+        discardPartialTransfers(pool, epoch);
       }
-      List<ZfsPart> copy = pool.tree(pool.copy);
-      Optional<Mark> common =
-          copy.isEmpty() ? Optional.empty() : common(copy.get(0), offered.get(0));
-      if (DataException.reasonOf(e) != Reason.BASE_DIFFERS || common.isEmpty()) {
+      List<ZfsDatasetInfo> copy = pool.listTree(pool.replica);
+      Optional<SnapshotOrBookmark> common =
+          copy.isEmpty() ? Optional.empty() : newestCommonSnapshot(copy.get(0), offered.get(0));
+      if (DatasetException.reasonOf(e) != Reason.BASE_DIFFERS || common.isEmpty()) {
         throw e;
       }
       log.warn(
           "The ZFS replica was modified locally. ssyncd keeps it as a preserved copy and no longer"
               + " uses it as the replica: {}",
           e.getMessage());
-      dropPartial(pool, epoch);
+      discardPartialTransfers(pool, epoch);
       layout.rewind(common.get().generation().orElseThrow(), epoch);
       transfer();
     }
@@ -126,40 +127,41 @@ final class ZfsPull {
   /**
    * Destroys the new datasets and partial streams of generations whose transfer never completed.
    */
-  static void dropPartial(ZfsPool pool, long epoch) throws IOException {
-    new ZfsLayout(pool)
-        .finish(
+  static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
+    new ZfsReplicaLayout(pool)
+        .completePendingChanges(
             epoch); // Pending renames must finish first, because until then the incoming dataset
-                    // can contain parts
+    // can contain parts
     // of the replica.
     ZfsDeletion deletion = new ZfsDeletion(pool);
-    for (ZfsPart part : interrupted(pool)) {
+    for (ZfsDatasetInfo part : interruptedReceives(pool)) {
       deletion.abortReceive(part);
     }
     deletion.discardIncoming(epoch);
   }
 
-  private void checkOffer() throws IOException {
+  private void validateOffer() throws IOException {
     if (!offered.stream()
         .allMatch(part -> PATH.matcher(part.path()).matches() && part.id().matches("\\d+"))) {
-      throw DataException.refused(
+      throw DatasetException.refused(
           "the dataset uses ZFS on this member, but not on the sending member");
     }
     if (offered.stream().anyMatch(part -> part.properties().containsKey(ZfsOffer.ENCRYPTED))
-        && pool.get("encryption", pool.copies).equals("off")) {
-      throw DataException.refused("the dataset is encrypted, but " + pool.copies + " is not");
+        && pool.getProperty("encryption", pool.copies).equals("off")) {
+      throw DatasetException.refused("the dataset is encrypted, but " + pool.copies + " is not");
     }
   }
 
   private void resume() throws IOException {
-    for (ZfsPart part : interrupted(pool)) {
+    for (ZfsDatasetInfo part : interruptedReceives(pool)) {
       try {
-        Offer.Request rest = new Offer.Request("", "", part.value("receive_resume_token"));
-        new ZfsReceive(pool, from, rest).update(part);
+        SnapshotOffer.StreamRequest rest =
+            new SnapshotOffer.StreamRequest("", "", part.propertyValue("receive_resume_token"));
+        new ZfsReceive(pool, from, rest).receiveIncremental(part);
       } catch (
-          DataException
+          DatasetException
               e) { // Restart only if zfs send or zfs receive failed. After a broken connection, the
-                   // transfer is
+        // transfer is
         // resumed again.
         log.warn(
             "Cannot resume the transfer of {}. Restarting it from the beginning: {}",
@@ -171,11 +173,11 @@ final class ZfsPull {
   }
 
   private void transfer() throws IOException {
-    int known = unfit.size();
+    int known = needsFullCopy.size();
     try {
       transferAsPlanned();
-    } catch (DataException e) {
-      if (unfit.size() == known) {
+    } catch (DatasetException e) {
+      if (needsFullCopy.size() == known) {
         throw e;
       }
       log.warn(
@@ -185,15 +187,15 @@ final class ZfsPull {
   }
 
   private void transferAsPlanned() throws IOException {
-    List<ZfsPart> copy = rewoundCopy();
-    List<ZfsPart> incoming = pool.tree(pool.incoming);
-    Map<String, ZfsPart> byGuid = new HashMap<>();
+    List<ZfsDatasetInfo> copy = rewindReplicaIfNeeded();
+    List<ZfsDatasetInfo> incoming = pool.listTree(pool.incoming);
+    Map<String, ZfsDatasetInfo> byGuid = new HashMap<>();
     Stream.concat(copy.stream(), incoming.stream())
-        .filter(part -> !unfit.contains(part.name()))
-        .forEach(part -> part.ours().forEach(each -> byGuid.put(each.guid(), part)));
+        .filter(part -> !needsFullCopy.contains(part.name()))
+        .forEach(part -> part.managedSnapshots().forEach(each -> byGuid.put(each.guid(), part)));
     List<Transfer> transfers = new ArrayList<>();
-    for (Offer.Part part : offered) {
-      transfers.add(plan(part, byGuid));
+    for (SnapshotOffer.Part part : offered) {
+      transfers.add(planTransfer(part, byGuid));
     }
     if (!copy.isEmpty() && transfers.get(0).target() == null && offered.get(0).bases().isEmpty()) {
       limitReplacedCopies();
@@ -202,24 +204,24 @@ final class ZfsPull {
         incoming.isEmpty()
             && copy.size() == offered.size()
             && transfers.stream()
-                .allMatch(each -> each.into().equals(pool.copy + each.part().path()));
+                .allMatch(each -> each.into().equals(pool.replica + each.part().path()));
     if (!inPlace && incoming.isEmpty()) {
       zfs.run("create", pool.incoming);
     }
-    receiveAtOnce(transfers.subList(1, transfers.size()));
+    receiveConcurrently(transfers.subList(1, transfers.size()));
     receive(transfers.get(0));
-    Map<String, Offer.Part> received =
+    Map<String, SnapshotOffer.Part> received =
         transfers.stream().collect(Collectors.toMap(Transfer::into, Transfer::part));
     Map<String, String> places = new TreeMap<>();
-    for (ZfsPart part : inPlace ? copy : copyAndIncoming(pool)) {
-      Offer.Part original = received.get(part.name());
+    for (ZfsDatasetInfo part : inPlace ? copy : replicaAndIncomingParts(pool)) {
+      SnapshotOffer.Part original = received.get(part.name());
       if (original != null) {
         setProperties(part, original.properties());
         places.put(part.name(), original.path());
       }
     }
     if (!inPlace) {
-      handOverProperties(copy.isEmpty() ? layout.predecessor() : copy, places);
+      transferHostProperties(copy.isEmpty() ? layout.lastReplacedReplica() : copy, places);
       layout.arrange(name, places, epoch);
     }
   }
@@ -229,9 +231,9 @@ final class ZfsPull {
    * fill the pool with full copies.
    */
   private void limitReplacedCopies() throws IOException {
-    List<String> replaced = layout.replacedCopies();
+    List<String> replaced = layout.replacedReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
-      throw DataException.refused(
+      throw DatasetException.refused(
           "ssyncd does not pull another full copy while the preserved copies "
               + String.join(" and ", replaced)
               + " exist, because repeated full copies could fill the pool. Remove them with"
@@ -244,14 +246,14 @@ final class ZfsPull {
    *
    * @param places maps each dataset's current name to its path in the replica
    */
-  private void handOverProperties(List<ZfsPart> old, Map<String, String> places)
+  private void transferHostProperties(List<ZfsDatasetInfo> old, Map<String, String> places)
       throws IOException {
-    for (ZfsPart part : old) {
+    for (ZfsDatasetInfo part : old) {
       for (Map.Entry<String, String> place : places.entrySet()) {
         if (!places.containsKey(part.name())
             && place.getKey().startsWith(pool.incoming + "/")
             && place.getValue().equals(part.path())) {
-          new ZfsHostProperties(zfs).handOver(part.name(), place.getKey());
+          new ZfsHostProperties(zfs).transferProperties(part.name(), place.getKey());
         }
       }
     }
@@ -261,39 +263,43 @@ final class ZfsPull {
    * Returns the replica's datasets, after rewinding them to the newest generation that the sender
    * also has. This avoids a full copy if the sender has lost the replica's newest generation.
    */
-  private List<ZfsPart> rewoundCopy() throws IOException {
-    List<ZfsPart> copy = pool.tree(pool.copy);
-    Optional<Mark> common = copy.isEmpty() ? Optional.empty() : common(copy.get(0), offered.get(0));
+  private List<ZfsDatasetInfo> rewindReplicaIfNeeded() throws IOException {
+    List<ZfsDatasetInfo> copy = pool.listTree(pool.replica);
+    Optional<SnapshotOrBookmark> common =
+        copy.isEmpty() ? Optional.empty() : newestCommonSnapshot(copy.get(0), offered.get(0));
     if (common.isEmpty()
-        || copy.get(0).after(common.get()).stream().allMatch(each -> each.generation().isEmpty())) {
+        || copy.get(0).snapshotsAfter(common.get()).stream()
+            .allMatch(each -> each.generation().isEmpty())) {
       return copy;
     }
     layout.rewind(common.get().generation().orElseThrow(), epoch);
-    return pool.tree(pool.copy);
+    return pool.listTree(pool.replica);
   }
 
-  private Transfer plan(Offer.Part part, Map<String, ZfsPart> byGuid) throws IOException {
-    List<ZfsPart> related =
+  private Transfer planTransfer(SnapshotOffer.Part part, Map<String, ZfsDatasetInfo> byGuid)
+      throws IOException {
+    List<ZfsDatasetInfo> related =
         Stream.concat(Stream.of(part.id()), part.bases().stream())
             .map(byGuid::get)
             .filter(Objects::nonNull)
             .distinct()
             .toList();
-    for (ZfsPart own : related) {
-      Mark base = common(own, part).orElseThrow();
-      if (own.after(base).stream().allMatch(each -> each.generation().isEmpty())) {
+    for (ZfsDatasetInfo own : related) {
+      SnapshotOrBookmark base = newestCommonSnapshot(own, part).orElseThrow();
+      if (own.snapshotsAfter(base).stream().allMatch(each -> each.generation().isEmpty())) {
         return new Transfer(part, own.name(), own, base.guid());
       }
       if (deletion.rollBack(own.name(), base)) {
-        return new Transfer(part, own.name(), pool.tree(own.name()).get(0), base.guid());
+        return new Transfer(part, own.name(), pool.listTree(own.name()).get(0), base.guid());
       }
     }
     return new Transfer(part, pool.incoming + "/" + part.id(), null, "");
   }
 
-  private static Optional<Mark> common(ZfsPart own, Offer.Part other) {
-    return own.ours().stream()
-        .filter(each -> other.follows(each.guid()))
+  private static Optional<SnapshotOrBookmark> newestCommonSnapshot(
+      ZfsDatasetInfo own, SnapshotOffer.Part other) {
+    return own.managedSnapshots().stream()
+        .filter(each -> other.isReachableFrom(each.guid()))
         .reduce((older, newer) -> newer);
   }
 
@@ -301,11 +307,11 @@ final class ZfsPull {
    * Runs transfers in parallel. No further transfer starts after a failure, and none is running
    * when this method returns.
    */
-  private void receiveAtOnce(List<Transfer> transfers) throws IOException {
+  private void receiveConcurrently(List<Transfer> transfers) throws IOException {
     List<IOException> failures = new CopyOnWriteArrayList<>();
     ExecutorService threads =
         Executors.newFixedThreadPool(
-            from.streams(), task -> Threads.newThread("data-receive", task));
+            from.maxConcurrentStreams(), task -> Threads.newThread("data-receive", task));
     try {
       CompletableFuture.allOf(
               transfers.stream()
@@ -339,15 +345,17 @@ final class ZfsPull {
     try {
       ZfsReceive receive =
           new ZfsReceive(
-              pool, from, new Offer.Request(transfer.part().path(), transfer.base(), ""));
+              pool,
+              from,
+              new SnapshotOffer.StreamRequest(transfer.part().path(), transfer.base(), ""));
       if (transfer.target() == null) {
-        receive.create(transfer.into());
+        receive.receiveFull(transfer.into());
       } else {
-        receive.update(transfer.target());
+        receive.receiveIncremental(transfer.target());
       }
-    } catch (DataException e) {
+    } catch (DatasetException e) {
       if (String.valueOf(e.getMessage()).contains("stream requires -L")) {
-        unfit.add(transfer.into());
+        needsFullCopy.add(transfer.into());
       }
       throw e;
     }
@@ -357,15 +365,16 @@ final class ZfsPull {
    * Applies the replicated properties. Sets {@code canmount} first, so that setting a mount point
    * does not mount the dataset.
    */
-  private void setProperties(ZfsPart part, Map<String, String> wanted) throws IOException {
+  private void setProperties(ZfsDatasetInfo part, Map<String, String> wanted) throws IOException {
     String canMount = "off".equals(wanted.get("canmount")) ? "off" : "noauto";
-    if (!part.value("canmount").equals(canMount)) {
+    if (!part.propertyValue("canmount").equals(canMount)) {
       zfs.run("set", "canmount=" + canMount, part.name());
     }
-    Map<String, String> present = part.carried();
+    Map<String, String> present = part.replicaProperties();
     for (String property : part.values().keySet()) {
       String value = wanted.get(property);
-      if (ZfsPart.isCarried(property) && !Objects.equals(value, present.get(property))) {
+      if (ZfsDatasetInfo.isReplicatedProperty(property)
+          && !Objects.equals(value, present.get(property))) {
         zfs.run(
             value == null
                 ? List.of("inherit", property, part.name())
@@ -374,15 +383,17 @@ final class ZfsPull {
     }
   }
 
-  private static List<ZfsPart> interrupted(ZfsPool pool) throws IOException {
+  private static List<ZfsDatasetInfo> interruptedReceives(ZfsPool pool) throws IOException {
     return pool.isOpenZfs()
-        ? copyAndIncoming(pool).stream()
-            .filter(part -> !part.value("receive_resume_token").isEmpty())
+        ? replicaAndIncomingParts(pool).stream()
+            .filter(part -> !part.propertyValue("receive_resume_token").isEmpty())
             .toList()
         : List.of();
   }
 
-  private static List<ZfsPart> copyAndIncoming(ZfsPool pool) throws IOException {
-    return Stream.concat(pool.tree(pool.copy).stream(), pool.tree(pool.incoming).stream()).toList();
+  private static List<ZfsDatasetInfo> replicaAndIncomingParts(ZfsPool pool) throws IOException {
+    return Stream.concat(
+            pool.listTree(pool.replica).stream(), pool.listTree(pool.incoming).stream())
+        .toList();
   }
 }

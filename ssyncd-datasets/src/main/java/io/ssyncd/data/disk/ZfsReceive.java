@@ -1,8 +1,8 @@
 package io.ssyncd.data.disk;
 
-import io.ssyncd.data.DataException;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.disk.ZfsPart.Mark;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
@@ -22,35 +22,35 @@ final class ZfsReceive {
   private static final Logger log = LoggerFactory.getLogger(ZfsReceive.class);
 
   private final ZfsPool pool;
-  private final Offer from;
-  private final Offer.Request request;
+  private final SnapshotOffer from;
+  private final SnapshotOffer.StreamRequest request;
 
   /**
    * The target's snapshots at the moment when the stream's last byte was written; null before that.
    */
-  private @Nullable List<String> atEnd;
+  private @Nullable List<String> snapshotsAtStreamEnd;
 
   /**
    * The reason why a snapshot that blocks the transfer could not be destroyed; null if there is
    * none.
    */
-  private @Nullable String obstacle;
+  private @Nullable String blockingSnapshotReason;
 
   /**
    * Thrown if another tool took a snapshot just before the stream ended. A retry suffices; no full
    * copy is needed.
    */
-  static final class SnapshotRace extends IOException {
+  static final class SnapshotRaceException extends IOException {
     private static final long serialVersionUID = 1;
 
-    SnapshotRace(String dataset, DataException cause) {
+    SnapshotRaceException(String dataset, DatasetException cause) {
       super(
           "another tool took a snapshot of " + dataset + " just as a transfer was finishing",
           cause);
     }
   }
 
-  ZfsReceive(ZfsPool pool, Offer from, Offer.Request request) {
+  ZfsReceive(ZfsPool pool, SnapshotOffer from, SnapshotOffer.StreamRequest request) {
     this.pool = pool;
     this.from = from;
     this.request = request;
@@ -60,41 +60,41 @@ final class ZfsReceive {
    * Receives a full stream. Other tools cannot interfere, because a recursive snapshot skips a
    * dataset that is still incomplete.
    */
-  void create(String dataset) throws IOException {
-    pool.zfs.feed(command(dataset), to -> from.send(request, to));
+  void receiveFull(String dataset) throws IOException {
+    pool.zfs.runWithInput(receiveArguments(dataset), to -> from.send(request, to));
   }
 
   /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */
-  void update(ZfsPart target) throws IOException {
-    if (target.ours().isEmpty()) {
-      create(target.name());
+  void receiveIncremental(ZfsDatasetInfo target) throws IOException {
+    if (target.managedSnapshots().isEmpty()) {
+      receiveFull(target.name());
       return;
     }
     // Replay the intent log first. If it contains writes, ZFS then rejects the stream instead of
     // discarding them.
     pool.intentLogs.replayOnce(target);
     try {
-      pool.zfs.feed(
-          command(target.name()),
+      pool.zfs.runWithInput(
+          receiveArguments(target.name()),
           to -> {
-            AllButLastByte stream = new AllButLastByte(to);
+            LastByteDelayingStream stream = new LastByteDelayingStream(to);
             from.send(request, stream);
             to.flush();
             destroyNewSnapshots(target);
-            stream.release();
+            stream.writeDelayedByte();
           });
-    } catch (DataException e) {
-      if (obstacle != null) {
-        throw new DataException(
-            DataException.Reason.FAILED,
+    } catch (DatasetException e) {
+      if (blockingSnapshotReason != null) {
+        throw new DatasetException(
+            DatasetException.Reason.FAILED,
             "another tool took a snapshot during the transfer, so ZFS rejects the transfer. Exclude"
                 + " "
                 + pool.copies
                 + " from that tool's snapshots. Details: "
-                + obstacle);
+                + blockingSnapshotReason);
       }
-      if (atEnd != null && !atEnd.containsAll(snapshots(target))) {
-        throw new SnapshotRace(target.name(), e);
+      if (snapshotsAtStreamEnd != null && !snapshotsAtStreamEnd.containsAll(snapshots(target))) {
+        throw new SnapshotRaceException(target.name(), e);
       }
       throw e;
     }
@@ -104,66 +104,68 @@ final class ZfsReceive {
    * Destroys the snapshots that other tools took during the transfer, newest first. Stops at the
    * snapshot at which the receive began, because ZFS uses that one as a clone origin.
    */
-  private void destroyNewSnapshots(ZfsPart target) throws IOException {
-    List<Mark> earlier = request.token().isEmpty() ? target.snapshots() : target.ours();
-    Set<String> known = earlier.stream().map(Mark::name).collect(Collectors.toSet());
-    String base = target.ours().get(target.ours().size() - 1).name();
+  private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
+    List<SnapshotOrBookmark> earlier =
+        request.token().isEmpty() ? target.snapshots() : target.managedSnapshots();
+    Set<String> known = earlier.stream().map(SnapshotOrBookmark::name).collect(Collectors.toSet());
+    String base = target.managedSnapshots().get(target.managedSnapshots().size() - 1).name();
     List<String> present = snapshots(target);
     int count = present.size();
     while (present.indexOf(base) >= 0
         && !known.contains(present.get(count - 1))
-        && destroy(present.get(count - 1), base)) {
+        && destroyIfIdentical(present.get(count - 1), base)) {
       count--;
     }
-    atEnd = present.subList(0, count);
+    snapshotsAtStreamEnd = present.subList(0, count);
   }
 
-  private boolean destroy(String snapshot, String base) throws IOException {
+  private boolean destroyIfIdentical(String snapshot, String base) throws IOException {
     try {
-      DeletionProof proof = DeletionProof.duplicate(snapshot, pool.difference(base, snapshot) > 0);
+      DeletionProof proof =
+          DeletionProof.duplicate(snapshot, pool.changedBytesBetween(base, snapshot) > 0);
       pool.zfs.destroy(proof, "destroy", snapshot);
       log.info(
           "Destroyed the snapshot {}, which was identical to {} and blocked a transfer.",
           snapshot,
           base);
       return true;
-    } catch (DataException e) {
+    } catch (DatasetException e) {
       log.debug("Could not destroy the snapshot {}, so it is kept.", snapshot, e);
       if (!String.valueOf(e.getMessage()).contains("clone")) {
-        obstacle = e.getMessage();
+        blockingSnapshotReason = e.getMessage();
       }
       return false;
     }
   }
 
   /** Returns the names of a dataset's snapshots, oldest first, from a fresh listing. */
-  private List<String> snapshots(ZfsPart part) throws IOException {
-    return pool.zfs.look(
+  private List<String> snapshots(ZfsDatasetInfo part) throws IOException {
+    return pool.zfs.runReadOnly(
         List.of("list", "-H", "-o", "name", "-t", "snapshot", "-d", "1", part.name()));
   }
 
-  private List<String> command(String dataset) throws IOException {
+  private List<String> receiveArguments(String dataset) throws IOException {
     return List.of("receive", pool.isOpenZfs() ? "-us" : "-u", dataset);
   }
 
-  private static final class AllButLastByte extends OutputStream {
+  private static final class LastByteDelayingStream extends OutputStream {
     private final OutputStream to;
     private int last = -1;
 
-    AllButLastByte(OutputStream to) {
+    LastByteDelayingStream(OutputStream to) {
       this.to = to;
     }
 
     @Override
     public void write(int value) throws IOException {
-      release();
+      writeDelayedByte();
       last = value & 0xff;
     }
 
     @Override
     public void write(byte[] bytes, int offset, int length) throws IOException {
       if (length > 0) {
-        release();
+        writeDelayedByte();
         to.write(bytes, offset, length - 1);
         last = bytes[offset + length - 1] & 0xff;
       }
@@ -174,7 +176,7 @@ final class ZfsReceive {
       to.flush();
     }
 
-    void release() throws IOException {
+    void writeDelayedByte() throws IOException {
       if (last >= 0) {
         to.write(last);
         last = -1;

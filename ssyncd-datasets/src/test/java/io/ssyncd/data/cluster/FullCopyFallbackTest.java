@@ -3,9 +3,9 @@ package io.ssyncd.data.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.data.DataException;
-import io.ssyncd.data.DataException.Reason;
-import io.ssyncd.data.Offer;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.SnapshotOffer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
@@ -14,22 +14,22 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class FullCopyFallbackTest {
-  private static final Offer OFFER =
-      new Offer() {
+  private static final SnapshotOffer OFFER =
+      new SnapshotOffer() {
         @Override
         public List<Part> parts() {
           return List.of(new Part("", "new", List.of("old"), Map.of()));
         }
 
         @Override
-        public void send(Request request, OutputStream to) {}
+        public void send(StreamRequest request, OutputStream to) {}
       };
 
   private final FullCopyFallback fallback = new FullCopyFallback("www");
   private final List<String> attempts = new ArrayList<>();
 
-  private void record(Offer offer) {
-    attempts.add(offer.parts().get(0).follows("old") ? "incremental" : "full");
+  private void record(SnapshotOffer offer) {
+    attempts.add(offer.parts().get(0).isReachableFrom("old") ? "incremental" : "full");
   }
 
   private void fail(int times, IOException failure) {
@@ -48,7 +48,7 @@ class FullCopyFallbackTest {
 
   @Test
   void triesAFullCopyAfterTwoFailuresAndThenAnIncrementalOneAgain() {
-    fail(4, new DataException(Reason.FAILED, "Operation not permitted"));
+    fail(4, new DatasetException(Reason.FAILED, "Operation not permitted"));
 
     assertThat(attempts).containsExactly("incremental", "incremental", "full", "incremental");
   }
@@ -56,10 +56,10 @@ class FullCopyFallbackTest {
   @Test
   void ignoresNetworkFailuresFullDisksAndFailuresBeforeASuccess() throws IOException {
     fail(3, new IOException("Connection reset"));
-    fail(3, new DataException(Reason.FULL, "No space left on device"));
-    fail(1, new DataException(Reason.FAILED, "once"));
+    fail(3, new DatasetException(Reason.FULL, "No space left on device"));
+    fail(1, new DatasetException(Reason.FAILED, "once"));
     fallback.pull(OFFER, this::record);
-    fail(2, new DataException(Reason.FAILED, "twice"));
+    fail(2, new DatasetException(Reason.FAILED, "twice"));
 
     assertThat(attempts).containsOnly("incremental");
   }

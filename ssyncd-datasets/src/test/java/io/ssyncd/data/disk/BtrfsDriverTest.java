@@ -5,10 +5,10 @@ import static io.ssyncd.data.disk.TestDisk.generation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.data.DataDriver;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Snapshot;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -26,53 +26,56 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void aQuietSetIsKnownWithoutASnapshot() throws IOException {
+  void detectsUnchangedDatasetWithoutSnapshot() throws IOException {
     assertThat(a.driver.mayHaveChanged(generation(1))).isFalse();
   }
 
   @Test
-  void nestedSubvolumesAreNamedAndNeverDestroyed() throws IOException {
-    a.host.run("btrfs", "subvolume", "create", a.file("nested").toString()).ok();
+  void reportsNestedSubvolumesAndDeletesThemOnlyOnDrop() throws IOException {
+    a.host.run("btrfs", "subvolume", "create", a.file("nested").toString()).assertSuccess();
     a.write("nested/text", "in no snapshot");
-    assertThat(a.driver.facts().unreplicated())
+    assertThat(a.driver.diskStatus().unreplicated())
         .singleElement()
         .asString()
         .endsWith("/" + a.set.name() + "/nested");
 
-    a.driver.takeDown(EPOCH);
+    a.driver.takeOffline(EPOCH);
     a.snapshot(2);
-    a.driver.shelve(EPOCH);
+    a.driver.convertToReplica(EPOCH);
 
     assertThat(a.inCopies(a.set.name() + ".lost-7", "nested/text")).hasContent("in no snapshot");
     Path lost = a.inCopies(a.set.name() + ".lost-7", "");
-    assertThat(a.driver.drop(a.set.name() + ".lost-7", true))
+    assertThat(a.driver.dropPreservedCopy(a.set.name() + ".lost-7", true))
         .containsExactly(lost + "/nested", lost.toString());
     assertThat(lost.resolve("nested/text")).exists();
-    a.driver.drop(a.set.name() + ".lost-7", false);
+    a.driver.dropPreservedCopy(a.set.name() + ".lost-7", false);
     assertThat(lost).doesNotExist();
   }
 
   @Test
   void aSetThatAContainerHasMountedIsInUse() {
-    String elsewhere = a.host.mount() + "/a container";
-    a.host.run("mount", "--mkdir", "--bind", a.host.mount() + "/" + a.set.name(), elsewhere).ok();
+    String elsewhere = a.host.mountPoint() + "/a container";
+    a.host
+        .run("mount", "--mkdir", "--bind", a.host.mountPoint() + "/" + a.set.name(), elsewhere)
+        .assertSuccess();
 
-    assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("in use");
+    assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("in use");
   }
 
   /** Steps down as a daemon does; of the set's name, its place and its copies. */
   static final class StepDown {
     public static void main(String[] words) throws IOException {
-      DataDriver driver =
-          Drivers.open(new Dataset(words[0], Dataset.FileSystem.BTRFS, words[1], words[2]));
-      driver.takeDown(EPOCH);
-      driver.snapshot(generation(2), generation(1));
-      driver.shelve(EPOCH);
+      DatasetDriver driver =
+          DatasetDrivers.create(
+              new Dataset(words[0], Dataset.FileSystem.BTRFS, words[1], words[2]));
+      driver.takeOffline(EPOCH);
+      driver.takeSnapshot(generation(2), generation(1));
+      driver.convertToReplica(EPOCH);
     }
   }
 
   @Test
-  void whatAWriterThatCannotBeSeenWritesIsKept() throws IOException {
+  void preservesWritesOfUndetectableProcess() throws IOException {
     try (OutputStream writer = Files.newOutputStream(a.file("text"))) {
       a.host
           .run(
@@ -84,9 +87,9 @@ class BtrfsDriverTest extends DriverContract {
               System.getProperty("java.class.path"),
               StepDown.class.getName(),
               a.set.name(),
-              a.host.mount().resolve(a.set.name()).toString(),
-              a.host.mount().resolve("copies").toString())
-          .ok();
+              a.host.mountPoint().resolve(a.set.name()).toString(),
+              a.host.mountPoint().resolve("copies").toString())
+          .assertSuccess();
       writer.write("too late".getBytes(StandardCharsets.UTF_8));
     }
 
@@ -94,22 +97,22 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void anEmptyDirectoryAtTheLivePlaceIsNothingToKeep() throws IOException {
+  void doesNotPreserveEmptyDirectoryAtLivePath() throws IOException {
     Files.createDirectory(b.file(""));
 
     b.goLive(1);
 
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @Test
-  void aReflinkDoesNotBarTheWayBack() throws IOException {
-    a.driver.takeDown(EPOCH);
-    a.driver.shelve(EPOCH);
+  void reflinkDoesNotPreventFailback() throws IOException {
+    a.driver.takeOffline(EPOCH);
+    a.driver.convertToReplica(EPOCH);
     b.goLive(1);
     b.host
         .run("cp", "--reflink=always", b.file("large").toString(), b.file("clone").toString())
-        .ok();
+        .assertSuccess();
     b.write("large", "changed");
     b.snapshot(2);
 
@@ -146,10 +149,10 @@ class BtrfsDriverTest extends DriverContract {
 
   @Test
   void keepsAWriteBetweenTheLastSnapshotAndTheStepDown() throws IOException {
-    a.driver.takeDown(EPOCH);
+    a.driver.takeOffline(EPOCH);
     a.snapshot(2);
     Files.writeString(a.inCopies(a.set.name() + ".down", "text"), "too late");
-    a.driver.shelve(EPOCH);
+    a.driver.convertToReplica(EPOCH);
 
     a.endQuarantine();
 
@@ -179,7 +182,7 @@ class BtrfsDriverTest extends DriverContract {
   void aLoopDeviceKeepsTheSetInUse() throws IOException {
     a.sh("truncate -s 8M $1/image; mkfs.ext4 -q $1/image; mount --mkdir -o loop $1/image loop");
     try {
-      assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("the loop device");
+      assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("the loop device");
       assertThat(a.file("image")).exists();
     } finally {
       a.sh("umount loop");
@@ -194,12 +197,12 @@ class BtrfsDriverTest extends DriverContract {
         "mkdir \"$1/up per\" $1/work lower merged; mount -t overlay none merged"
             + " -o \"lowerdir=$PWD/lower,upperdir=$PWD/$1/up per,workdir=$PWD/$1/work\"");
     try {
-      assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("the overlay at");
+      assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("the overlay at");
     } finally {
       a.sh("umount merged");
     }
     a.stepDown(2);
-    assertThat(a.driver.facts().aside()).isEmpty();
+    assertThat(a.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @ParameterizedTest
@@ -211,7 +214,7 @@ class BtrfsDriverTest extends DriverContract {
     a.stepDown(2);
     a.endQuarantine();
 
-    assertThat(a.driver.facts().aside()).hasSize(kept ? 1 : 0);
+    assertThat(a.driver.diskStatus().preservedCopies()).hasSize(kept ? 1 : 0);
   }
 
   /** btrfs-progs before 5.14.2 left the received UUID when they made a subvolume writable. */
@@ -227,24 +230,24 @@ class BtrfsDriverTest extends DriverContract {
   void replicatesASubvolumeThatWasOnceReceived() throws IOException {
     makeLiveSetAReceivedSubvolume();
     a.write("text", "two");
-    Snapshot second = a.snapshot(2);
+    DatasetSnapshot second = a.snapshot(2);
     b.pull(a, 2);
     a.write("text", "three");
-    Snapshot third = a.snapshot(3);
+    DatasetSnapshot third = a.snapshot(3);
     b.pull(a, 3);
 
     assertThat(b.pulled).hasValueLessThan(LARGE / 10);
     assertThat(b.driver.snapshots()).containsExactly(first, second, third);
-    assertThat(b.driver.snapshots()).extracting(Snapshot::id).doesNotHaveDuplicates();
+    assertThat(b.driver.snapshots()).extracting(DatasetSnapshot::id).doesNotHaveDuplicates();
     b.goLive(3);
     assertThat(b.file("text")).hasContent("three");
     a.stepDown(4);
     a.endQuarantine();
-    assertThat(a.driver.facts().aside()).isEmpty();
+    assertThat(a.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @Test
-  void setsAsideSnapshotsWithAnInheritedReceivedUuid() throws IOException {
+  void preservesSnapshotsWithInheritedReceivedUuid() throws IOException {
     makeLiveSetAReceivedSubvolume();
     a.write("text", "only in a snapshot of release 1.0.0");
     a.sh("btrfs subvolume snapshot -r $1 copies/$1@ssyncd-7-2");
@@ -257,10 +260,10 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void setsAsideInsteadOfPruningWhatNoLaterGenerationSupersedes() throws IOException {
+  void preservesUnsupersededSnapshotsInsteadOfPruning() throws IOException {
     a.write("text", "never a generation");
     GenerationName uncommitted = new GenerationName(0, 2);
-    a.driver.snapshot(uncommitted, generation(1));
+    a.driver.takeSnapshot(uncommitted, generation(1));
     a.snapshot(3);
 
     a.driver.prune(Set.of(generation(1), uncommitted, generation(3)), Set.of());
@@ -274,19 +277,20 @@ class BtrfsDriverTest extends DriverContract {
     Path copies = Path.of(b.set.live()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
     b.pull(a, 1);
-    assertThat(b.driver.facts().strays()).containsExactly(b.set.live());
+    assertThat(b.driver.diskStatus().strayPaths()).containsExactly(b.set.live());
 
     b.goLive(1);
 
     String name = b.set.name() + ".lost-7";
     assertThat(b.file("text")).hasContent("one");
-    assertThat(b.driver.facts().strays()).isEmpty();
-    assertThat(b.driver.facts().aside()).containsExactly(name);
+    assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(name);
     assertThat(copies.resolve(name).resolve("deep/index.html")).hasContent("default");
     Path beside = copies.resolveSibling("." + name);
-    assertThat(b.driver.drop(name, false)).containsExactly(beside.toString(), copies + "/" + name);
+    assertThat(b.driver.dropPreservedCopy(name, false))
+        .containsExactly(beside.toString(), copies + "/" + name);
     assertThat(beside).doesNotExist();
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @Test
@@ -294,22 +298,22 @@ class BtrfsDriverTest extends DriverContract {
     b.sh("mkdir $1-target; echo kept > $1-target/text; ln -s \"$PWD/$1-target\" $1");
     b.goLive(1);
 
-    b.driver.drop(b.set.name() + ".lost-7", false);
+    b.driver.dropPreservedCopy(b.set.name() + ".lost-7", false);
 
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
     assertThat(Path.of(b.set.live() + "-target", "text")).hasContent("kept");
   }
 
   @Test
   void reportsAnImmutableDirectoryAtTheLivePath() throws IOException {
-    assertThat(b.driver.facts().obstacles()).isEmpty();
+    assertThat(b.driver.diskStatus().obstacles()).isEmpty();
     b.sh("mkdir $1; chattr +i $1");
-    assertThat(b.driver.facts().obstacles()).singleElement().asString().contains("immutable");
+    assertThat(b.driver.diskStatus().obstacles()).singleElement().asString().contains("immutable");
   }
 
   /** Returns this set's entries in {@code copies}, without the set's name. */
   private static List<String> entries(TestDisk disk) throws IOException {
-    return BtrfsAside.entries(Path.of(disk.set.copies())).stream()
+    return BtrfsPreservedCopies.listEntryNames(Path.of(disk.set.copies())).stream()
         .filter(name -> name.matches(disk.set.name() + "[.@].*"))
         .map(name -> name.substring(disk.set.name().length()))
         .toList();

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.Snapshot;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.testkit.DataHost;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -36,7 +36,7 @@ abstract class DriverContract {
   private int sets;
   TestDisk a;
   TestDisk b;
-  Snapshot first;
+  DatasetSnapshot first;
 
   DriverContract(Dataset.FileSystem kind) {
     this.kind = kind;
@@ -44,7 +44,8 @@ abstract class DriverContract {
 
   @BeforeAll
   void mount(@TempDir Path dir) {
-    assumeTrue(DataHost.missing().isEmpty(), () -> DataHost.missing().orElseThrow());
+    assumeTrue(
+        DataHost.unavailableReason().isEmpty(), () -> DataHost.unavailableReason().orElseThrow());
     for (String name : List.of("a", "b")) {
       hosts.add(
           kind == Dataset.FileSystem.ZFS
@@ -71,10 +72,10 @@ abstract class DriverContract {
   }
 
   @Test
-  void aCopyFollowsByDifferenceAndGoesLive() throws IOException {
+  void replicatesIncrementallyAndMakesReplicaLive() throws IOException {
     assertThat(b.pulled).hasValueGreaterThan(LARGE);
     a.write("text", "two");
-    Snapshot second = a.snapshot(2);
+    DatasetSnapshot second = a.snapshot(2);
 
     int kills =
         b.killedAfterEachCommand(
@@ -93,27 +94,28 @@ abstract class DriverContract {
   }
 
   @Test
-  void goingLiveAndDownIsNoChangeButADeletionIs() throws IOException {
+  void activationAndTakeDownAreNotChangesButDeletionIs() throws IOException {
     b.goLive(1);
-    b.driver.takeDown(EPOCH);
-    assertThat(b.driver.snapshot(generation(2), generation(1))).isZero();
+    b.driver.takeOffline(EPOCH);
+    assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
 
     Files.delete(a.file("text"));
     assertThat(a.driver.mayHaveChanged(generation(1))).isTrue();
-    assertThat(a.driver.snapshot(generation(2), generation(1))).isBetween(1L, LARGE / 10L);
+    assertThat(a.driver.takeSnapshot(generation(2), generation(1))).isBetween(1L, LARGE / 10L);
     a.write("more", "y".repeat(LARGE));
-    assertThat(a.driver.snapshot(generation(3), generation(2))).isBetween((long) LARGE, 2L * LARGE);
+    assertThat(a.driver.takeSnapshot(generation(3), generation(2)))
+        .isBetween((long) LARGE, 2L * LARGE);
   }
 
   @Test
-  void whenBothWereWrittenBothAreKeptAndTheWayBackIsADifference() throws IOException {
+  void preservesDivergedWritesAndFailsBackIncrementally() throws IOException {
     a.write("text", "only on a");
     b.goLive(1);
     b.write("text", "of b");
-    Snapshot third = b.snapshot(3);
-    a.driver.takeDown(EPOCH);
-    Snapshot lost = a.snapshot(2);
-    a.driver.shelve(EPOCH);
+    DatasetSnapshot third = b.snapshot(3);
+    a.driver.takeOffline(EPOCH);
+    DatasetSnapshot lost = a.snapshot(2);
+    a.driver.convertToReplica(EPOCH);
 
     a.killedAfterEachCommand(
         () -> {
@@ -129,16 +131,18 @@ abstract class DriverContract {
     a.goLive(3);
     assertThat(a.file("text")).hasContent("of b");
     String aside = a.set.name() + ".lost-7";
-    assertThat(a.driver.drop(aside, true)).isNotEmpty().allMatch(each -> each.contains(aside));
-    assertThat(a.driver.facts().aside()).containsExactly(aside);
+    assertThat(a.driver.dropPreservedCopy(aside, true))
+        .isNotEmpty()
+        .allMatch(each -> each.contains(aside));
+    assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(aside);
     assertThat(a.inCopies(aside, "text")).hasContent("only on a");
-    a.driver.drop(aside, false);
-    assertThat(a.driver.facts().aside()).isEmpty();
+    a.driver.dropPreservedCopy(aside, false);
+    assertThat(a.driver.diskStatus().preservedCopies()).isEmpty();
     assertThat(a.driver.snapshots()).contains(third);
   }
 
   @Test
-  void halfAStreamIsNoGeneration() throws IOException {
+  void interruptedStreamCreatesNoGeneration() throws IOException {
     a.write("large", "y".repeat(LARGE));
     a.snapshot(2);
 
@@ -148,9 +152,9 @@ abstract class DriverContract {
   }
 
   @Test
-  void withoutACommonSnapshotTheNewCopyComesBesideTheOld() throws IOException {
+  void fullCopyPreservesOldReplicaWithoutCommonSnapshot() throws IOException {
     a.write("text", "two");
-    Snapshot second = a.snapshot(2);
+    DatasetSnapshot second = a.snapshot(2);
     a.driver.prune(Set.of(generation(1)), Set.of());
 
     assertThat(
@@ -168,7 +172,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void aStrangerAtTheLivePlaceIsSetAside() throws IOException {
+  void preservesUnrelatedDatasetAtLivePath() throws IOException {
     b.create();
     b.write("text", "a stranger's");
 
@@ -179,15 +183,15 @@ abstract class DriverContract {
   }
 
   @Test
-  void aSetInUseStaysWhereItIs() throws IOException {
+  void refusesToTakeDownDatasetInUse() throws IOException {
     try (OutputStream open = Files.newOutputStream(a.file("log"))) {
-      assertThatThrownBy(() -> a.driver.takeDown(EPOCH))
+      assertThatThrownBy(() -> a.driver.takeOffline(EPOCH))
           .isInstanceOfSatisfying(
-              DataException.class,
+              DatasetException.class,
               e ->
-                  assertThat(DataException.reasonOf(e))
+                  assertThat(DatasetException.reasonOf(e))
                       .as("%s", e)
-                      .isEqualTo(DataException.Reason.BUSY));
+                      .isEqualTo(DatasetException.Reason.BUSY));
       open.write('x');
     }
     assertThat(a.file("log")).hasContent("x");

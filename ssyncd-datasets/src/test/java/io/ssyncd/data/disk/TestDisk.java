@@ -2,11 +2,11 @@ package io.ssyncd.data.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.data.DataDriver;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.Snapshot;
+import io.ssyncd.data.SnapshotOffer;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.testkit.DataHost;
 import java.io.ByteArrayOutputStream;
@@ -30,16 +30,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class TestDisk {
   static final long EPOCH = 7;
-  private static final Pattern LOOKING =
+  private static final Pattern READ_ONLY_COMMAND =
       Pattern.compile("(get|list|send|subvolume (show|list)) .*");
 
   final DataHost host;
   Dataset set;
   final AtomicLong pulled = new AtomicLong();
-  DataDriver driver;
+  DatasetDriver driver;
   private Duration quarantine = RetiredSubvolume.QUARANTINE;
   private final Set<List<String>> survived = new HashSet<>();
-  private boolean mortal;
+  private boolean crashesEnabled;
   private boolean dead;
 
   interface Step {
@@ -52,11 +52,11 @@ final class TestDisk {
 
   TestDisk(DataHost host, Dataset.FileSystem kind, String name) throws IOException {
     this.host = host;
-    Path top = host.seen(host.mount());
+    Path top = host.pathFromOutside(host.mountPoint());
     if (kind == Dataset.FileSystem.ZFS) {
       set = new Dataset(name, kind, "tank/" + name, "tank/copies");
     } else {
-      host.run("mkdir", "-p", host.mount() + "/copies").ok();
+      host.run("mkdir", "-p", host.mountPoint() + "/copies").assertSuccess();
       set = new Dataset(name, kind, top + "/" + name, top + "/copies");
     }
     driver = open();
@@ -88,16 +88,17 @@ final class TestDisk {
     return set.fileSystem() == Dataset.FileSystem.ZFS;
   }
 
-  private DataDriver open() {
-    Program program =
-        new Program(
-            Stream.concat(host.before().stream(), Stream.of(isZfs() ? "zfs" : "btrfs")).toList()) {
+  private DatasetDriver open() {
+    FileSystemCommand program =
+        new FileSystemCommand(
+            Stream.concat(host.commandPrefix().stream(), Stream.of(isZfs() ? "zfs" : "btrfs"))
+                .toList()) {
           private @Nullable ChildProcess last;
 
           @Override
           synchronized ChildProcess start(List<String> arguments) throws IOException {
-            boolean looking = LOOKING.matcher(String.join(" ", arguments)).matches();
-            if (dead && looking && last != null && last.process().isAlive()) {
+            boolean readOnly = READ_ONLY_COMMAND.matcher(String.join(" ", arguments)).matches();
+            if (dead && readOnly && last != null && last.process().isAlive()) {
               return super.start(arguments); // The driver dies when its receive has ended.
             }
             if (dead) {
@@ -105,18 +106,19 @@ final class TestDisk {
             }
             commands.add(arguments);
             beforeCommand.see(arguments);
-            dead = mortal && !looking && survived.add(arguments);
+            dead = crashesEnabled && !readOnly && survived.add(arguments);
             last = super.start(arguments);
             return last;
           }
         };
     return isZfs()
-        ? new ZfsDriver(set, program, new ZfsMountTable(host.seen(Path.of("/")).getParent()))
+        ? new ZfsDriver(
+            set, program, new ZfsMountTable(host.pathFromOutside(Path.of("/")).getParent()))
         : new BtrfsDriver(set, program, quarantine, nfsExports());
   }
 
   Path nfsExports() {
-    return host.mount().resolveSibling(set.name() + ".etab");
+    return host.mountPoint().resolveSibling(set.name() + ".etab");
   }
 
   /** Restarts the driver as if the quarantine of a retired subvolume had passed. */
@@ -128,19 +130,20 @@ final class TestDisk {
 
   /** Gives up the live set as a leader does. */
   void stepDown(int lastGeneration) throws IOException {
-    driver.takeDown(EPOCH);
+    driver.takeOffline(EPOCH);
     snapshot(lastGeneration);
-    driver.shelve(EPOCH);
+    driver.convertToReplica(EPOCH);
   }
 
   /** Runs a shell script in the directory that contains the set, whose name is in {@code $1}. */
   void sh(String script) {
-    host.run("sh", "-ec", "cd \"$0\"; " + script, host.mount().toString(), set.name()).ok();
+    host.run("sh", "-ec", "cd \"$0\"; " + script, host.mountPoint().toString(), set.name())
+        .assertSuccess();
   }
 
   /** Repeats a step, after a recovery, until it is no longer killed; returns how often it was. */
   int killedAfterEachCommand(Step step) throws IOException {
-    mortal = true;
+    crashesEnabled = true;
     for (int kills = 0; ; kills++) {
       dead = false;
       driver = open();
@@ -149,7 +152,7 @@ final class TestDisk {
         driver.recover(EPOCH);
         step.run();
         driver = open(); // tests go on to change the disk behind its back
-        mortal = false;
+        crashesEnabled = false;
         dead = false;
         return kills;
       } catch (Killed e) {
@@ -162,19 +165,19 @@ final class TestDisk {
     if (isZfs()) {
       zfs("create", set.live());
     } else {
-      host.run("btrfs", "subvolume", "create", set.live()).ok();
+      host.run("btrfs", "subvolume", "create", set.live()).assertSuccess();
     }
   }
 
   String zfs(String... words) {
     return host.run(Stream.concat(Stream.of("zfs"), Stream.of(words)).toArray(String[]::new))
-        .ok()
+        .assertSuccess()
         .out()
         .strip();
   }
 
   Path file(String path) {
-    return host.seen(host.mount()).resolve(set.name()).resolve(path);
+    return host.pathFromOutside(host.mountPoint()).resolve(set.name()).resolve(path);
   }
 
   /** A file of something in {@code copies}, as an operator gets at it. */
@@ -182,19 +185,19 @@ final class TestDisk {
     if (!isZfs()) {
       return Path.of(set.copies(), name, path);
     }
-    Path at = host.mount().resolve("look-" + name);
+    Path at = host.mountPoint().resolve("look-" + name);
     zfs("set", "mountpoint=" + at, set.copies() + "/" + name);
     zfs("mount", set.copies() + "/" + name);
-    return host.seen(at).resolve(path);
+    return host.pathFromOutside(at).resolve(path);
   }
 
   void write(String path, String text) throws IOException {
     Files.writeString(file(path), text);
   }
 
-  Snapshot snapshot(int number) throws IOException {
-    driver.snapshot(generation(number), null);
-    List<Snapshot> all = driver.snapshots();
+  DatasetSnapshot snapshot(int number) throws IOException {
+    driver.takeSnapshot(generation(number), null);
+    List<DatasetSnapshot> all = driver.snapshots();
     return all.get(all.size() - 1);
   }
 
@@ -203,24 +206,25 @@ final class TestDisk {
   }
 
   /** With a connection that breaks in the middle of some streams. */
-  void pull(TestDisk from, int number, Predicate<Offer.Request> breaks) throws IOException {
-    Offer offer = from.driver.offer(generation(number));
+  void pull(TestDisk from, int number, Predicate<SnapshotOffer.StreamRequest> breaks)
+      throws IOException {
+    SnapshotOffer offer = from.driver.offer(generation(number));
     pulled.set(0);
     driver.pull(
         generation(number),
-        new Offer() {
+        new SnapshotOffer() {
           @Override
           public List<Part> parts() {
             return offer.parts();
           }
 
           @Override
-          public int streams() {
+          public int maxConcurrentStreams() {
             return 2;
           }
 
           @Override
-          public void send(Request request, OutputStream to) throws IOException {
+          public void send(StreamRequest request, OutputStream to) throws IOException {
             ByteArrayOutputStream stream = new ByteArrayOutputStream();
             offer.send(request, stream);
             pulled.addAndGet(stream.size());
@@ -238,7 +242,7 @@ final class TestDisk {
   }
 
   void goLive(int number) throws IOException {
-    String id = driver.prepare(generation(number), EPOCH);
+    String id = driver.prepareToGoLive(generation(number), EPOCH);
     driver.goLive(EPOCH);
     assertThat(driver.liveId()).isEqualTo(id);
   }

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.Offer;
-import io.ssyncd.data.Snapshot;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.SnapshotOffer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -28,21 +28,21 @@ class ZfsDriverTest extends DriverContract {
   }
 
   /** Each with a file that says what it was called at first; b has them as generation 2. */
-  private Snapshot children(String... paths) throws IOException {
+  private DatasetSnapshot children(String... paths) throws IOException {
     for (String path : paths) {
       a.zfs("create", a.set.live() + "/" + path);
       a.write(path + "/text", path);
       a.write(path + "/large", "x".repeat(LARGE));
     }
-    Snapshot second = a.snapshot(2);
+    DatasetSnapshot second = a.snapshot(2);
     b.pull(a, 2);
     return second;
   }
 
   @Test
-  void aStepListsOnce_butAfterItsOwnChanges_andTheNextSeesThoseOfOthers() throws IOException {
+  void cachesListingUntilOwnChangeOrNextStep() throws IOException {
     a.write("text", "more");
-    Snapshot second = a.snapshot(2);
+    DatasetSnapshot second = a.snapshot(2);
     b.driver.beginStep();
     assertThat(b.driver.snapshots()).containsExactly(first);
     b.commands.clear();
@@ -54,16 +54,16 @@ class ZfsDriverTest extends DriverContract {
     b.pull(a, 2);
     assertThat(b.driver.snapshots()).containsExactly(first, second);
 
-    b.zfs("destroy", b.set.copies() + "/" + b.set.name() + "@" + first.name().snapshot());
+    b.zfs("destroy", b.set.copies() + "/" + b.set.name() + "@" + first.name().snapshotName());
     b.driver.beginStep();
     assertThat(b.driver.snapshots()).containsExactly(second);
   }
 
   @Test
-  void childrenAreRenamedDeletedAndMadeAnewWhereverItIsKilled() throws IOException {
-    Snapshot second = children("p", "p/deep one", "q");
+  void replicatesRenamedDeletedAndRecreatedChildrenDespiteCrashes() throws IOException {
+    DatasetSnapshot second = children("p", "p/deep one", "q");
     String live = a.set.live();
-    a.driver.takeDown(EPOCH);
+    a.driver.takeOffline(EPOCH);
     a.zfs("destroy", "-r", live + "/q");
     a.zfs("rename", live + "/p/deep one", live + "/q");
     a.zfs("rename", live + "/p", live + "/q/p");
@@ -71,7 +71,7 @@ class ZfsDriverTest extends DriverContract {
     a.zfs("create", live + "/p");
     a.write("p/text", "new");
     assertThat(a.driver.snapshots()).doesNotContain(second);
-    Snapshot third = a.snapshot(3);
+    DatasetSnapshot third = a.snapshot(3);
 
     assertThat(
             b.killedAfterEachCommand(
@@ -89,13 +89,13 @@ class ZfsDriverTest extends DriverContract {
     String gone = b.set.name() + ".gone-7";
     b.driver.prune(Set.of(generation(1)), Set.of());
     assertThat(b.zfs("list")).contains(gone);
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
     b.driver.prune(Set.of(generation(2)), Set.of());
     assertThat(b.zfs("list")).doesNotContain(gone);
   }
 
   @Test
-  void partsThatAreAheadOfTheWholeGenerationDoNotGoLive() throws IOException {
+  void childrenAheadOfCompleteGenerationDoNotGoLive() throws IOException {
     children("p");
     a.write("p/text", "ahead");
     a.zfs("create", a.set.live() + "/new");
@@ -111,9 +111,9 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void childrenArePulledAtOnce() throws IOException {
+  void pullsChildDatasetsInParallel() throws IOException {
     children("p", "q");
-    Snapshot third = a.snapshot(3);
+    DatasetSnapshot third = a.snapshot(3);
     AtomicInteger begun = new AtomicInteger();
 
     b.pull(
@@ -129,11 +129,11 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void anEarlierCommonSnapshotSavesAFullCopy() throws IOException {
+  void usesEarlierCommonSnapshotInsteadOfFullCopy() throws IOException {
     children("p");
     a.snapshot(3);
     b.pull(a, 3);
-    Snapshot fourth = a.snapshot(4);
+    DatasetSnapshot fourth = a.snapshot(4);
     a.zfs("destroy", "-r", a.set.live() + "@ssyncd-7-3");
 
     b.killedAfterEachCommand(() -> b.pull(a, 4, request -> request.base().isEmpty()));
@@ -143,7 +143,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void whatSomebodyWroteIntoACopyIsKept() throws IOException {
+  void preservesManualWritesToReplica() throws IOException {
     String copy = b.set.copies() + "/" + b.set.name();
     b.zfs("set", "readonly=off", copy);
     Files.writeString(b.inCopies(b.set.name(), "text"), "by hand");
@@ -158,9 +158,9 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void aMountPointTravelsAndSnapshotsOfOthersStay() throws IOException {
-    Path elsewhere = b.host.mount().resolve("elsewhere");
-    a.driver.takeDown(EPOCH);
+  void replicatesMountPointAndKeepsThirdPartySnapshots() throws IOException {
+    Path elsewhere = b.host.mountPoint().resolve("elsewhere");
+    a.driver.takeOffline(EPOCH);
     a.zfs("set", "mountpoint=" + elsewhere, a.set.live());
     a.zfs("snapshot", a.set.live() + "@mine");
     a.snapshot(2);
@@ -168,9 +168,9 @@ class ZfsDriverTest extends DriverContract {
     b.pull(a, 2);
     a.driver.prune(Set.of(generation(1)), Set.of());
 
-    assertThat(b.host.seen(elsewhere).resolve("text")).doesNotExist();
+    assertThat(b.host.pathFromOutside(elsewhere).resolve("text")).doesNotExist();
     b.goLive(2);
-    assertThat(b.host.seen(elsewhere).resolve("text")).hasContent("one");
+    assertThat(b.host.pathFromOutside(elsewhere).resolve("text")).hasContent("one");
     assertThat(a.zfs("list", "-t", "snapshot")).contains(a.set.live() + "@mine");
   }
 
@@ -180,7 +180,7 @@ class ZfsDriverTest extends DriverContract {
     b.zfs("snapshot", "-r", copyOnB() + "@before");
     a.write("large", "y".repeat(LARGE));
     a.write("p/large", "z".repeat(LARGE));
-    Snapshot third = a.snapshot(3);
+    DatasetSnapshot third = a.snapshot(3);
     AtomicInteger taken = new AtomicInteger();
     b.duringStream = () -> b.zfs("snapshot", "-r", copyOnB() + "@auto" + taken.incrementAndGet());
 
@@ -188,7 +188,7 @@ class ZfsDriverTest extends DriverContract {
 
     assertThat(taken).hasValue(2);
     assertThat(b.driver.snapshots()).contains(third);
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
     assertThat(b.zfs("list", "-t", "snapshot"))
         .contains(copyOnB() + "@before", copyOnB() + "/p@before");
   }
@@ -206,7 +206,7 @@ class ZfsDriverTest extends DriverContract {
     assertThatThrownBy(() -> b.pull(a, 2)).hasMessageContainingAll("another tool", "@held");
 
     assertThat(b.zfs("list", "-t", "snapshot")).contains(copyOnB() + "@held");
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @Test
@@ -218,20 +218,20 @@ class ZfsDriverTest extends DriverContract {
       b.pull(a, number);
       assertThat(b.zfs("get", "-Ho", "value", "my:backup", copyOnB())).isEqualTo("two words");
     }
-    Snapshot fourth = a.snapshot(4);
+    DatasetSnapshot fourth = a.snapshot(4);
     a.driver.prune(Set.of(generation(3)), Set.of());
 
     assertThatThrownBy(() -> b.pull(a, 4)).hasMessageContaining("ssyncdctl data drop");
 
-    b.driver.drop(lost(), false);
+    b.driver.dropPreservedCopy(lost(), false);
     b.pull(a, 4);
     assertThat(b.driver.snapshots()).containsExactly(fourth);
   }
 
   @Test
-  void theHostsPropertiesSurviveARewindWhereverItIsKilled() throws IOException {
+  void localPropertiesSurviveRewindDespiteCrashes() throws IOException {
     children("p");
-    Snapshot third = a.snapshot(3);
+    DatasetSnapshot third = a.snapshot(3);
     b.pull(a, 3);
     Map<String, String> properties =
         Map.of("quota", "104857600", "reservation", "10485760", "my:backup", "on");
@@ -244,7 +244,7 @@ class ZfsDriverTest extends DriverContract {
           }
         });
 
-    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
     properties.forEach(
         (name, value) ->
             assertThat(b.zfs("get", "-Hpo", "value", name, copyOnB() + "/p")).isEqualTo(value));
@@ -253,27 +253,28 @@ class ZfsDriverTest extends DriverContract {
   @Test
   void filesAtAMountPointAreReportedPreservedAndDropped() throws IOException {
     Files.createDirectories(b.file("empty"));
-    assertThat(b.driver.facts().strays()).isEmpty();
+    assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
     b.write("only-here", "of b");
-    assertThat(b.driver.facts().strays()).containsExactly(b.host.mount() + "/" + b.set.name());
+    assertThat(b.driver.diskStatus().strayPaths())
+        .containsExactly(b.host.mountPoint() + "/" + b.set.name());
 
     b.killedAfterEachCommand(
         () -> {
           if (b.driver.liveId() == null) {
-            b.driver.prepare(generation(1), EPOCH);
+            b.driver.prepareToGoLive(generation(1), EPOCH);
           }
           b.driver.goLive(EPOCH);
         });
 
-    Path kept = b.host.mount().resolve("." + lost());
+    Path kept = b.host.mountPoint().resolve("." + lost());
     assertThat(b.file("text")).hasContent("one");
-    assertThat(b.driver.facts().strays()).isEmpty();
-    assertThat(b.driver.facts().aside()).containsExactly(lost());
-    assertThat(b.driver.drop(lost(), true)).contains(kept.toString());
-    assertThat(b.host.seen(kept).resolve("only-here")).hasContent("of b");
-    b.driver.drop(lost(), false);
-    assertThat(b.host.seen(kept)).doesNotExist();
-    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
+    assertThat(b.driver.dropPreservedCopy(lost(), true)).contains(kept.toString());
+    assertThat(b.host.pathFromOutside(kept).resolve("only-here")).hasContent("of b");
+    b.driver.dropPreservedCopy(lost(), false);
+    assertThat(b.host.pathFromOutside(kept)).doesNotExist();
+    assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @Test
@@ -281,18 +282,21 @@ class ZfsDriverTest extends DriverContract {
     a.sh("mkdir $1/cache; mount -t tmpfs none $1/cache");
     b.sh("mkdir $1; mount -t tmpfs none $1; touch $1/file");
 
-    assertThat(a.driver.facts().unreplicated())
-        .containsExactly(a.host.mount() + "/" + a.set.name() + "/cache");
-    assertThat(b.driver.facts().obstacles()).singleElement().asString().contains("is mounted at");
+    assertThat(a.driver.diskStatus().unreplicated())
+        .containsExactly(a.host.mountPoint() + "/" + a.set.name() + "/cache");
+    assertThat(b.driver.diskStatus().obstacles())
+        .singleElement()
+        .asString()
+        .contains("is mounted at");
     assertThatThrownBy(() -> b.goLive(1)).hasMessageContaining("is mounted at");
 
     a.set =
         new Dataset(
             a.set.name(), a.set.fileSystem(), a.set.live(), a.set.copies(), List.of("cache"));
     a.endQuarantine(); // This restarts the driver.
-    assertThat(a.driver.facts().unreplicated()).isEmpty();
+    assertThat(a.driver.diskStatus().unreplicated()).isEmpty();
     b.sh("umount $1");
-    assertThat(b.driver.facts().obstacles()).isEmpty();
+    assertThat(b.driver.diskStatus().obstacles()).isEmpty();
   }
 
   @Test
@@ -301,13 +305,13 @@ class ZfsDriverTest extends DriverContract {
     b.zfs("create", "-o", "mountpoint=none", above);
     b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.copies());
     b.useCopies(Path.of(b.set.copies()));
-    assertThat(b.driver.facts().obstacles()).singleElement().asString().contains(above);
+    assertThat(b.driver.diskStatus().obstacles()).singleElement().asString().contains(above);
 
     a.zfs("set", "mountpoint=none", a.set.live());
     a.snapshot(2);
     b.pull(a, 2);
 
-    assertThat(b.driver.facts().obstacles()).isEmpty();
+    assertThat(b.driver.diskStatus().obstacles()).isEmpty();
   }
 
   @Test
@@ -316,7 +320,7 @@ class ZfsDriverTest extends DriverContract {
     b.sh("ln -s ../../$1-target $1/a/link");
     b.goLive(1);
 
-    b.driver.drop(lost(), false);
+    b.driver.dropPreservedCopy(lost(), false);
 
     assertThat(b.file("").resolveSibling("." + lost())).doesNotExist();
     assertThat(b.file("").resolveSibling(b.set.name() + "-target/text")).hasContent("kept");
@@ -329,7 +333,7 @@ class ZfsDriverTest extends DriverContract {
     b.driver.rewind(null, EPOCH);
     String top = b.set.copies() + "/" + lost();
 
-    assertThat(b.driver.drop(lost(), true))
+    assertThat(b.driver.dropPreservedCopy(lost(), true))
         .containsExactly(
             top,
             top + "@ssyncd-7-1",
@@ -340,21 +344,21 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void writesIntoAPartThatIsAheadAreNotRolledBack() throws IOException {
+  void preservesWritesToChildAheadOfCompleteGeneration() throws IOException {
     children("p");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + "/p");
 
-    b.driver.prepare(generation(2), EPOCH);
+    b.driver.prepareToGoLive(generation(2), EPOCH);
 
-    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
     assertThat(b.inCopies(lost() + "/p", "text")).hasContent("by hand");
   }
 
   @Test
-  void writesIntoAnIncomingPartAreKept() throws IOException {
+  void preservesWritesToIncomingChildDataset() throws IOException {
     a.zfs("create", a.set.live() + "/new");
     a.snapshot(2);
     String id = a.driver.offer(generation(2)).parts().get(1).id();
@@ -364,15 +368,15 @@ class ZfsDriverTest extends DriverContract {
 
     b.goLive(1);
 
-    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
     assertThat(b.inCopies(lost() + "/" + id, "text")).hasContent("by hand");
   }
 
   @Test
-  void deletedPartsWithWritesAndChildrenOfOneMemberOutliveRetention() throws IOException {
+  void pruningPreservesModifiedDeletedChildrenAndLocalOnlyChildren() throws IOException {
     children("p");
     b.zfs("create", copyOnB() + "/own");
-    a.driver.takeDown(EPOCH);
+    a.driver.takeOffline(EPOCH);
     a.zfs("destroy", "-r", a.set.live() + "/p");
     a.snapshot(3);
     b.pull(a, 3);
@@ -380,31 +384,32 @@ class ZfsDriverTest extends DriverContract {
 
     b.driver.prune(Set.of(generation(1), generation(2)), Set.of());
 
-    assertThat(b.driver.facts().aside()).containsExactly(lost(), lost() + "-2");
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost(), lost() + "-2");
     assertThat(b.inCopies(lost() + "-2", "text")).hasContent("by hand");
   }
 
   @Test
-  void aSnapshotThatNothingSupersedesIsSetAsideInsteadOfPruned() throws IOException {
+  void preservesUnsupersededSnapshotInsteadOfPruning() throws IOException {
     a.write("text", "two");
-    a.driver.snapshot(generation(2), generation(1));
+    a.driver.takeSnapshot(generation(2), generation(1));
 
     a.driver.prune(Set.of(generation(2)), Set.of());
 
     String kept = a.set.live() + "@" + lost();
-    assertThat(a.driver.facts().aside()).containsExactly(lost());
-    assertThat(a.driver.drop(lost(), false)).containsExactly(kept);
+    assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(lost());
+    assertThat(a.driver.dropPreservedCopy(lost(), false)).containsExactly(kept);
     assertThat(a.zfs("list", "-t", "snapshot")).doesNotContain(kept);
   }
 
   @Test
   void destructiveCommandsNeedAProof() {
-    Program zfs = new Program(List.of("false"));
+    FileSystemCommand zfs = new FileSystemCommand(List.of("false"));
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
       List<String> words = List.of(command.split(" "));
       assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("DeletionProof");
-      assertThatThrownBy(() -> zfs.feed(words, to -> {})).hasMessageContaining("DeletionProof");
+      assertThatThrownBy(() -> zfs.runWithInput(words, to -> {}))
+          .hasMessageContaining("DeletionProof");
     }
     assertThatThrownBy(() -> zfs.run("receive", "-us", "a/b -F"))
         .hasMessageContaining("exit code 1");
@@ -427,17 +432,19 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void nothingIsSentThatWasNotOffered() throws IOException {
-    Offer offer = a.driver.offer(generation(1));
-    for (Offer.Request request :
+  void refusesToSendStreamThatWasNotOffered() throws IOException {
+    SnapshotOffer offer = a.driver.offer(generation(1));
+    for (SnapshotOffer.StreamRequest request :
         List.of(
-            new Offer.Request("/../copies", "", ""),
-            new Offer.Request("", "1", ""),
-            new Offer.Request("", "", "-R"))) {
+            new SnapshotOffer.StreamRequest("/../copies", "", ""),
+            new SnapshotOffer.StreamRequest("", "1", ""),
+            new SnapshotOffer.StreamRequest("", "", "-R"))) {
       assertThatThrownBy(() -> offer.send(request, OutputStream.nullOutputStream()))
           .isInstanceOfSatisfying(
-              DataException.class,
-              e -> assertThat(DataException.reasonOf(e)).isEqualTo(DataException.Reason.REFUSED));
+              DatasetException.class,
+              e ->
+                  assertThat(DatasetException.reasonOf(e))
+                      .isEqualTo(DatasetException.Reason.REFUSED));
     }
   }
 }

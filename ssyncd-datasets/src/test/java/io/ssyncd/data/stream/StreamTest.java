@@ -25,7 +25,8 @@ class StreamTest {
   private static final InetSocketAddress ANY =
       new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
   private static final byte[] LONG = "0123456".repeat(50_000).getBytes(StandardCharsets.UTF_8);
-  private static final StreamServer.Answers ECHO = (member, question, to) -> to.write(question);
+  private static final DatasetStreamServer.Handler ECHO =
+      (member, question, to) -> to.write(question);
 
   @TempDir static Path dir;
 
@@ -41,23 +42,24 @@ class StreamTest {
             + Files.readString(dir.resolve("ours/ca.crt")));
   }
 
-  private static MemberTls tls(String ca) {
-    return new MemberTls(TlsFiles.in(dir.resolve(ca), "a"), new MemberName("test", "a"));
+  private static DatasetTls tls(String ca) {
+    return new DatasetTls(TlsFiles.in(dir.resolve(ca), "a"), new MemberName("test", "a"));
   }
 
-  private static byte[] ask(StreamServer server, String expected, String ca) throws IOException {
-    try (StreamClient client =
-        new StreamClient(
+  private static byte[] ask(DatasetStreamServer server, String expected, String ca)
+      throws IOException {
+    try (DatasetStreamClient client =
+        new DatasetStreamClient(
             expected, ANY, new InetSocketAddress(ANY.getAddress(), server.port()), tls(ca))) {
-      return client.ask(new byte[] {1});
+      return client.sendRequest(new byte[] {1});
     }
   }
 
   @Test
-  void anAnswerIsWholeOrAFailure() throws IOException {
+  void responseIsEitherCompleteOrFails() throws IOException {
     AtomicBoolean fails = new AtomicBoolean();
-    try (StreamServer server =
-        new StreamServer(
+    try (DatasetStreamServer server =
+        new DatasetStreamServer(
             ANY,
             tls("ours"),
             any -> true,
@@ -74,9 +76,10 @@ class StreamTest {
   }
 
   @Test
-  void bothEndsProveWhoTheyAreAndComeFromAKnownAddress() throws IOException {
+  void requiresMutualAuthenticationAndKnownAddress() throws IOException {
     AtomicBoolean known = new AtomicBoolean(true);
-    try (StreamServer server = new StreamServer(ANY, tls("ours"), any -> known.get(), ECHO)) {
+    try (DatasetStreamServer server =
+        new DatasetStreamServer(ANY, tls("ours"), any -> known.get(), ECHO)) {
       assertThat(ask(server, "a", "ours")).containsExactly(1);
       assertThatThrownBy(() -> ask(server, "a", "theirs")).isInstanceOf(IOException.class);
       assertThatThrownBy(() -> ask(server, "b", "ours"))
@@ -87,12 +90,12 @@ class StreamTest {
   }
 
   @Test
-  void anIdleHourEarnsNoMoreThanAShortBurst() {
-    Throttle throttle = new Throttle(2, 1_000);
+  void throttleAllowsOnlyShortBurstAfterIdleHour() {
+    TransferThrottle throttle = new TransferThrottle(2, 1_000);
     long later = System.nanoTime() + TimeUnit.HOURS.toNanos(1);
 
-    assertThat(throttle.pause(50, later)).isZero();
-    assertThat(throttle.pause(1_000, later)).isEqualTo(1_000_000_000);
-    assertThat(throttle.pause(1_000, later)).isEqualTo(2_000_000_000);
+    assertThat(throttle.reserveAndGetDelayNanos(50, later)).isZero();
+    assertThat(throttle.reserveAndGetDelayNanos(1_000, later)).isEqualTo(1_000_000_000);
+    assertThat(throttle.reserveAndGetDelayNanos(1_000, later)).isEqualTo(2_000_000_000);
   }
 }

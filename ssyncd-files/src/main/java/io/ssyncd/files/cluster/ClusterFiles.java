@@ -1,6 +1,6 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.Blobs;
+import io.ssyncd.files.BlobStore;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.log.Outcome;
@@ -26,49 +26,52 @@ import org.jspecify.annotations.Nullable;
  * The file set service, which applies its Raft log entries alongside the replicated session state.
  * Every member runs it, even one without file sets, because the versions are cluster-wide state.
  */
-public final class ClusterFiles extends OperatorSets implements ClusterService {
+public final class ClusterFiles extends FileSetOperatorCommands implements ClusterService {
   /** Identifies this service's entries in the Raft log; see {@link ClusterService#code}. */
   public static final int CODE = 128;
 
   private final List<FileSet> configured;
-  private final Function<FileSet, LocalTree> trees;
+  private final Function<FileSet, LocalTree> treeFactory;
   private final Path directory;
-  private final Tuning tuning;
-  private final VersionTable table = new VersionTable(this::changed);
-  private final Contents contents;
+  private final FileSetTimings tuning;
+  private final FileSetVersionTable table = new FileSetVersionTable(this::onVersionsChanged);
+  private final FileSetContentStore contents;
   private final ScheduledExecutorService loop =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("files"));
-  private volatile @Nullable HostSets sets;
-  private volatile @Nullable SetReadiness readiness;
-  private volatile Runnable news = () -> {};
+  private volatile @Nullable LocalFileSets sets;
+  private volatile @Nullable FileSetReadiness readiness;
+  private volatile Runnable wakeLeaderLoop = () -> {};
 
   /**
    * Creates the service before the member starts.
    *
    * @param configured the file sets that this host holds; empty on a witness
-   * @param trees opens the local directory of a file set
+   * @param treeFactory opens the local directory of a file set
    * @param directory an existing private directory for state that must survive a restart
    */
   public ClusterFiles(
-      List<FileSet> configured, Function<FileSet, LocalTree> trees, Blobs blobs, Path directory) {
-    this(configured, trees, blobs, directory, Tuning.DEFAULTS);
+      List<FileSet> configured,
+      Function<FileSet, LocalTree> treeFactory,
+      BlobStore blobs,
+      Path directory) {
+    this(configured, treeFactory, blobs, directory, FileSetTimings.DEFAULTS);
   }
 
   ClusterFiles(
       List<FileSet> configured,
-      Function<FileSet, LocalTree> trees,
-      Blobs blobs,
+      Function<FileSet, LocalTree> treeFactory,
+      BlobStore blobs,
       Path directory,
-      Tuning tuning) {
+      FileSetTimings tuning) {
     this.configured = List.copyOf(configured);
-    this.trees = trees;
+    this.treeFactory = treeFactory;
     this.directory = directory;
     this.tuning = tuning;
-    this.contents = new Contents(blobs, table);
+    this.contents = new FileSetContentStore(blobs, table);
   }
 
   @Override
-  @Nullable HostSets host() {
+  @Nullable LocalFileSets localSetsOrNull() {
     return sets;
   }
 
@@ -79,15 +82,15 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
 
   @Override
   public void start(ClusterLink link) {
-    contents.blobs().giveWayTo(new Traffic(link.table(), System::nanoTime));
-    HostSets now = new HostSets(trees, directory, table, contents, link, tuning);
+    contents.blobs().throttleWhile(new RecordActivityDetector(link.table(), System::nanoTime));
+    LocalFileSets now = new LocalFileSets(treeFactory, directory, table, contents, link, tuning);
     configured.forEach(now::add);
-    LeaderLoop leader = new LeaderLoop(now, loop);
+    FileSetCoordinator leader = new FileSetCoordinator(now, loop);
     sets = now;
-    readiness = new SetReadiness(now);
-    news = leader::turnSoon;
-    now.start(leader::soon);
-    leader.turnSoon();
+    readiness = new FileSetReadiness(now);
+    wakeLeaderLoop = leader::wake;
+    now.start(leader::scheduleDecision);
+    leader.wake();
   }
 
   /** Completes immediately, because taking over the VIP must not wait for file sets. */
@@ -98,20 +101,20 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
 
   @Override
   public Map<String, Readiness> readiness() {
-    SetReadiness started = readiness;
+    FileSetReadiness started = readiness;
     return started == null ? Map.of() : started.bySubject(System.nanoTime());
   }
 
   @Override
   public CompletableFuture<byte[]> answer(String from, byte[] question) {
-    return started().answers().answer(from, question);
+    return requireStarted().requestHandler().handle(from, question);
   }
 
-  private void changed(String set) {
-    HostSets now = sets;
+  private void onVersionsChanged(String set) {
+    LocalFileSets now = sets;
     if (now != null) {
-      now.changed(set);
-      news.run();
+      now.onVersionsChanged(set);
+      wakeLeaderLoop.run();
     }
   }
 
@@ -144,7 +147,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
   @Override
   public void close() {
     loop.shutdownNow();
-    HostSets now = sets;
+    LocalFileSets now = sets;
     if (now != null) {
       now.close();
     }

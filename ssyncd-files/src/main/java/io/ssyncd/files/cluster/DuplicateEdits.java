@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.Merge;
+import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
 import java.util.Map;
 
@@ -28,8 +28,8 @@ final class DuplicateEdits {
     Map<String, TreeEntry> here = local.byPath();
     return incoming.entries().stream()
         .filter(entry -> entry.type() != TreeEntry.Type.DIRECTORY)
-        .filter(entry -> !Merge.sameContent(entry, before.get(entry.path())))
-        .anyMatch(entry -> Merge.sameContent(entry, here.get(entry.path())));
+        .filter(entry -> !ThreeWayMerge.sameContent(entry, before.get(entry.path())))
+        .anyMatch(entry -> ThreeWayMerge.sameContent(entry, here.get(entry.path())));
   }
 
   /**
@@ -43,9 +43,9 @@ final class DuplicateEdits {
       TreeEntry found = here.get(entry.path());
       if (entry.type() == TreeEntry.Type.FILE
           && found != null
-          && Merge.sameContent(entry, found)
+          && ThreeWayMerge.sameContent(entry, found)
           && found.modifiedMs() != entry.modifiedMs()
-          && !Merge.sameContent(entry, after.get(entry.path()))) {
+          && !ThreeWayMerge.sameContent(entry, after.get(entry.path()))) {
         return true;
       }
     }

@@ -1,37 +1,37 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.SetVersion;
-import io.ssyncd.files.SetVersion.State;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
 
 /**
  * Tracks which version of a file set the service on this member has loaded, and which version it
  * may load next. Runs on the file set's thread, unless a method says otherwise.
  */
 final class ReloadState {
-  private final SetMemory memory;
-  private Progress progress;
+  private final FileSetStateFile memory;
+  private FileSetStepProgress progress;
 
   /** The unproven version that the leader has allowed this member to reload. */
   private volatile long permittedVersion;
 
-  ReloadState(SetMemory memory) {
+  ReloadState(FileSetStateFile memory) {
     this.memory = memory;
-    this.progress = Progress.ready(memory.reloaded());
+    this.progress = FileSetStepProgress.ready(memory.reloadedVersion());
   }
 
   /** Returns the progress of the newest version that the service had to load. */
-  Progress progress() {
+  FileSetStepProgress progress() {
     return progress;
   }
 
   /** Sets the progress that is reported to the leader. A refusal makes the leader roll back. */
-  void report(Progress next) {
+  void report(FileSetStepProgress next) {
     progress = next;
   }
 
   /** Reports the last version that the service is recorded to have loaded. */
   void reset() {
-    progress = Progress.ready(memory.reloaded());
+    progress = FileSetStepProgress.ready(memory.reloadedVersion());
   }
 
   /**
@@ -49,8 +49,8 @@ final class ReloadState {
    * Returns whether the service must load the version now. Members reload an unproven version one
    * at a time. A member that receives a proven version reloads it at once.
    */
-  boolean isDue(SetVersion current) {
-    return memory.reloaded() != current.number()
+  boolean isDue(FileSetVersion current) {
+    return memory.reloadedVersion() != current.number()
         && (current.state() == State.PROVEN || permittedVersion == current.number());
   }
 }

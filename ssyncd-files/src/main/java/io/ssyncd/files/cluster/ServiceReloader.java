@@ -1,13 +1,13 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.SetVersion;
-import io.ssyncd.files.SetVersion.State;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,9 +22,9 @@ final class ServiceReloader {
 
   private final String name;
   private final LocalTree tree;
-  private final SetMemory memory;
-  private final Shared shared;
-  private final Contents contents;
+  private final FileSetStateFile memory;
+  private final FileSetContext shared;
+  private final FileSetContentStore contents;
   private final VersionInstaller installer;
   private final ReloadState reloadState;
   private final Runnable publishState;
@@ -41,8 +41,8 @@ final class ServiceReloader {
    */
   ServiceReloader(
       LocalTree tree,
-      SetMemory memory,
-      Shared shared,
+      FileSetStateFile memory,
+      FileSetContext shared,
       VersionInstaller installer,
       ReloadState reloadState,
       Runnable publishState) {
@@ -57,21 +57,21 @@ final class ServiceReloader {
   }
 
   /** Reloads the service and records the outcome. The version must already be live. */
-  void reload(SetVersion current) throws IOException, RefusedException {
+  void reload(FileSetVersion current) throws IOException, RefusedException {
     long number = current.number();
-    boolean retry = reloadState.progress().is(number, Progress.State.REFUSED);
-    reloadState.report(Progress.working(number, 0, ""));
+    boolean retry = reloadState.progress().matches(number, FileSetStepProgress.State.REFUSED);
+    reloadState.report(FileSetStepProgress.working(number, 0, ""));
     publishState.run();
     // If the reload fails or is interrupted, the version that the service has loaded is unknown.
-    memory.reloaded(0);
+    memory.saveReloadedVersion(0);
     try {
       reloadWithEdits(current, retry);
     } catch (RefusedException e) {
-      reloadState.report(Progress.refused(number, Shared.reason(e)));
+      reloadState.report(FileSetStepProgress.refused(number, FileSetContext.errorMessage(e)));
       throw e;
     }
-    memory.reloaded(number);
-    reloadState.report(Progress.ready(number));
+    memory.saveReloadedVersion(number);
+    reloadState.report(FileSetStepProgress.ready(number));
   }
 
   /**
@@ -81,7 +81,7 @@ final class ServiceReloader {
    *
    * @param retry whether this reload failed before. Edits made since then may be the repair
    */
-  private void reloadWithEdits(SetVersion current, boolean retry)
+  private void reloadWithEdits(FileSetVersion current, boolean retry)
       throws IOException, RefusedException {
     try {
       tree.reload();
@@ -92,7 +92,7 @@ final class ServiceReloader {
       }
       // A program may still be writing the edited files, so wait, but for much less than the
       // leader's reload timeout.
-      long timeoutNanos = shared.tuning().reloadMost().toNanos() / 4;
+      long timeoutNanos = shared.tuning().reloadTimeout().toNanos() / 4;
       if ((e.isBusy() || !tree.isSettled())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
         throw e;
@@ -118,14 +118,14 @@ final class ServiceReloader {
     }
   }
 
-  private void reloadWithoutEdits(SetVersion current, Cause cause, Exception failure)
+  private void reloadWithoutEdits(FileSetVersion current, Cause cause, Exception failure)
       throws IOException, RefusedException {
     log.warn(
         "File set {}: the service failed to reload version {} together with the local edits, so the"
             + " edits are moved to conflict copies: {}",
         name,
         current.number(),
-        Shared.reason(failure));
+        FileSetContext.errorMessage(failure));
     installer.prepare(current);
     installer.switchTo(current, cause);
     tree.reload();

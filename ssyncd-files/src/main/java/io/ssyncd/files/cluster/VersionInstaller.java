@@ -1,18 +1,18 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.SetVersion;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts the files of a version in place on this member. It runs {@link Preparation} and {@link
- * VersionSwitch}, and keeps the copy of the outgoing version that a rollback needs. Runs on the
- * file set's thread, unless a method says otherwise.
+ * Puts the files of a version in place on this member. It runs {@link FileSetVersionPreparer} and
+ * {@link FileSetVersionSwitcher}, and keeps the copy of the outgoing version that a rollback needs.
+ * Runs on the file set's thread, unless a method says otherwise.
  */
 final class VersionInstaller {
   /**
@@ -23,12 +23,12 @@ final class VersionInstaller {
 
   private final String name;
   private final LocalTree tree;
-  private final Shared shared;
-  private final Proposals proposals;
+  private final FileSetContext shared;
+  private final RecentVersionProposals proposals;
   private final ReloadState reloadState;
-  private final WayBack rollbackCopy;
-  private final Preparation preparation;
-  private final VersionSwitch versionSwitch;
+  private final RollbackBlobRepair rollbackCopy;
+  private final FileSetVersionPreparer preparation;
+  private final FileSetVersionSwitcher versionSwitch;
 
   private int switchFailures;
 
@@ -39,10 +39,10 @@ final class VersionInstaller {
    */
   VersionInstaller(
       LocalTree tree,
-      SetMemory memory,
-      Shared shared,
-      Proposals proposals,
-      OwnVersions ownVersions,
+      FileSetStateFile memory,
+      FileSetContext shared,
+      RecentVersionProposals proposals,
+      OwnVersionTracker ownVersions,
       ReloadState reloadState,
       Runnable publishState) {
     this.name = tree.set().name();
@@ -50,21 +50,24 @@ final class VersionInstaller {
     this.shared = shared;
     this.proposals = proposals;
     this.reloadState = reloadState;
-    this.rollbackCopy = new WayBack(tree, shared.contents(), shared.tuning().retryRefused());
-    this.preparation = new Preparation(tree, shared, proposals, publishState, reloadState::report);
-    this.versionSwitch = new VersionSwitch(tree, memory, shared, proposals, ownVersions);
+    this.rollbackCopy =
+        new RollbackBlobRepair(tree, shared.contents(), shared.tuning().refusedRetryDelay());
+    this.preparation =
+        new FileSetVersionPreparer(tree, shared, proposals, publishState, reloadState::report);
+    this.versionSwitch = new FileSetVersionSwitcher(tree, memory, shared, proposals, ownVersions);
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
-  Progress preparationProgress() {
+  FileSetStepProgress preparationProgress() {
     return preparation.progress();
   }
 
   /** Fetches, stages and checks a version without changing the live files. */
-  void prepare(SetVersion version) throws IOException, RefusedException {
+  void prepare(FileSetVersion version) throws IOException, RefusedException {
     preparation.prepare(
         version,
-        next -> rollbackCopy.keepAll(liveManifest(), hash -> !next.contents().contains(hash)));
+        next ->
+            rollbackCopy.verifyAndRepair(liveManifest(), hash -> !next.contents().contains(hash)));
   }
 
   /** Discards the staged version unless it has the given number. 0 discards any version. */
@@ -76,9 +79,9 @@ final class VersionInstaller {
    * Switches to a version that this member has accepted. Repeated failures are reported to the
    * leader as a failed reload, so that it rolls the version back on all members.
    */
-  void switchOrRefuse(SetVersion next) throws IOException {
+  void switchOrRefuse(FileSetVersion next) throws IOException {
     try {
-      boolean replaces = proposals.broughtIn(shared.table().of(name), next);
+      boolean replaces = proposals.isImported(shared.table().historyOf(name), next);
       switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -86,8 +89,8 @@ final class VersionInstaller {
     } catch (IOException e) {
       preparation.reset(); // The staged files may be damaged.
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
-        String why = "the new files cannot be moved into place: " + Shared.reason(e);
-        reloadState.report(Progress.refused(next.number(), why));
+        String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
+        reloadState.report(FileSetStepProgress.refused(next.number(), why));
         switchFailures = 0;
       }
       throw e;
@@ -95,7 +98,7 @@ final class VersionInstaller {
   }
 
   /** Switches to a prepared version. The cause is recorded with any conflict copies. */
-  void switchTo(SetVersion next, Cause cause) throws IOException {
+  void switchTo(FileSetVersion next, Cause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
     preparation.reset();
     reloadState.reset();
@@ -103,12 +106,12 @@ final class VersionInstaller {
 
   /** Rebuilds the rollback copy if the live version's manifest is missing. The check is cheap. */
   void ensureLiveManifest() {
-    rollbackCopy.keepManifest(liveManifest());
+    rollbackCopy.repairIfManifestMissing(liveManifest());
   }
 
   /** Reads the complete rollback copy of the live version and rebuilds any damaged part. */
   void verifyRollbackCopy() {
-    rollbackCopy.keepAll(liveManifest(), hash -> true);
+    rollbackCopy.verifyAndRepair(liveManifest(), hash -> true);
   }
 
   /**
@@ -128,7 +131,7 @@ final class VersionInstaller {
   }
 
   private @Nullable Hash liveManifest() {
-    long live = tree.live();
+    long live = tree.liveVersion();
     return live == 0 ? null : manifestOf(live);
   }
 }

@@ -1,7 +1,8 @@
 /**
  * Records file set versions in the Raft log and rolls them out to all members. Start with {@link
- * ClusterFiles}. {@code VersionTable} holds the replicated versions, {@code LocalSet} applies them
- * on this host, and {@code LeaderSteps} makes the leader's rollout decisions.
+ * ClusterFiles}. {@code FileSetVersionTable} holds the replicated versions, {@code LocalSet}
+ * applies them on this host, and {@code FileSetRolloutPlanner} makes the leader's rollout
+ * decisions.
  *
  * <p>Before a reload, a member with unpublished edits runs the {@code check} command on the
  * combined files. If a file changes during that check, the check runs up to three times in total.

@@ -73,7 +73,7 @@ final class NativeFiles {
 
   private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
   private static final Runtime RUNTIME = Runtime.getRuntime(LIBC);
-  private static final AtomicBoolean SAID = new AtomicBoolean();
+  private static final AtomicBoolean LEASE_WARNING_LOGGED = new AtomicBoolean();
 
   private NativeFiles() {}
 
@@ -85,16 +85,16 @@ final class NativeFiles {
     int flags = OpenFlags.O_NOFOLLOW.intValue() | OpenFlags.O_NONBLOCK.intValue();
     int fd = LIBC.open(file.toString(), flags | OpenFlags.O_CLOEXEC.intValue());
     if (fd < 0) {
-      return unknown(file);
+      return warnLeaseUnavailable(file);
     }
     try {
       // If a process opens the file for writing during the lease, the kernel signals this process.
       // The default SIGIO would kill the daemon, whereas SIGURG is ignored.
       if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
-        return unknown(file);
+        return warnLeaseUnavailable(file);
       }
       if (LIBC.fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
-        return error() == Errno.EAGAIN.intValue() || unknown(file);
+        return lastErrno() == Errno.EAGAIN.intValue() || warnLeaseUnavailable(file);
       }
       LIBC.fcntl(fd, F_SETLEASE, F_UNLCK);
       return false;
@@ -103,27 +103,27 @@ final class NativeFiles {
     }
   }
 
-  private static boolean unknown(Path file) {
-    int error = error();
-    if (error != Errno.ENOENT.intValue() && !SAID.getAndSet(true)) {
+  private static boolean warnLeaseUnavailable(Path file) {
+    int error = lastErrno();
+    if (error != Errno.ENOENT.intValue() && !LEASE_WARNING_LOGGED.getAndSet(true)) {
       log.warn(
           "Cannot detect whether {} is open for writing ({}), so partly written files may be"
               + " published. Detection needs CAP_LEASE and a local file system.",
           file,
-          text(error));
+          describeErrno(error));
     }
     return false;
   }
 
   /** Flushes all pending writes of the file system that contains the given path. */
-  static void sync(Path file) throws IOException {
+  static void syncFileSystem(Path file) throws IOException {
     int fd = LIBC.open(file.toString(), OpenFlags.O_CLOEXEC.intValue());
     if (fd < 0) {
-      throw new IOException(file + " cannot be opened: " + text(error()));
+      throw new IOException(file + " cannot be opened: " + describeErrno(lastErrno()));
     }
     try {
       if (LIBC.syncfs(fd) < 0) {
-        throw new IOException("cannot flush " + file + " to disk: " + text(error()));
+        throw new IOException("cannot flush " + file + " to disk: " + describeErrno(lastErrno()));
       }
     } finally {
       LIBC.close(fd);
@@ -159,7 +159,7 @@ final class NativeFiles {
   }
 
   private static Directory openAt(int parent, String name, int flags) throws IOException {
-    int fd = LIBC.openat(parent, bytes(name), flags);
+    int fd = LIBC.openat(parent, toCString(name), flags);
     if (fd < 0) {
       throw failure("open", name);
     }
@@ -170,8 +170,8 @@ final class NativeFiles {
    * Returns an extended attribute, or an empty array if the attribute or the file does not exist.
    * Does not follow symbolic links.
    */
-  static byte[] attribute(Path file, String name) throws IOException {
-    byte[] path = bytes(file.toString());
+  static byte[] getAttribute(Path file, String name) throws IOException {
+    byte[] path = toCString(file.toString());
     byte[] value = new byte[0];
     long size = LIBC.lgetxattr(path, name, value, 0);
     if (size > 0) {
@@ -185,52 +185,54 @@ final class NativeFiles {
   }
 
   static void setAttribute(Path file, String name, byte[] value) throws IOException {
-    if (LIBC.lsetxattr(bytes(file.toString()), name, value, value.length, 0) < 0) {
+    if (LIBC.lsetxattr(toCString(file.toString()), name, value, value.length, 0) < 0) {
       throw failure("set " + name + " of", file.toString());
     }
   }
 
   /** Removes an extended attribute if the file has it. */
   static void removeAttribute(Path file, String name) throws IOException {
-    if (attribute(file, name).length > 0
-        && LIBC.lremovexattr(bytes(file.toString()), name) < 0
+    if (getAttribute(file, name).length > 0
+        && LIBC.lremovexattr(toCString(file.toString()), name) < 0
         && !isAttributeAbsent()) {
       throw failure("remove " + name + " of", file.toString());
     }
   }
 
   private static boolean isAttributeAbsent() {
-    return error() == ENODATA || error() == EOPNOTSUPP || error() == Errno.ENOENT.intValue();
+    return lastErrno() == ENODATA
+        || lastErrno() == EOPNOTSUPP
+        || lastErrno() == Errno.ENOENT.intValue();
   }
 
   static int effectiveUid() {
     return LIBC.geteuid();
   }
 
-  private static byte[] bytes(String path) {
-    return (path + '\0').getBytes(FileNames.CHARSET);
+  private static byte[] toCString(String path) {
+    return (path + '\0').getBytes(FileNameEncoding.CHARSET);
   }
 
   private static IOException failure(String action, String file) {
-    int error = error();
+    int error = lastErrno();
     return error == Errno.ENOENT.intValue() || error == Errno.ENOTDIR.intValue()
         ? new NoSuchFileException(file)
-        : new IOException("cannot " + action + " " + file + ": " + text(error));
+        : new IOException("cannot " + action + " " + file + ": " + describeErrno(error));
   }
 
   /**
    * Yields the CPU through libc. {@link Thread#yield} is avoided because Java 17 cannot start a
    * garbage collection during that call.
    */
-  static void yieldProcessor() {
+  static void yieldCpu() {
     LIBC.sched_yield();
   }
 
-  private static int error() {
+  private static int lastErrno() {
     return LastError.getLastError(RUNTIME);
   }
 
-  private static String text(int error) {
+  private static String describeErrno(int error) {
     return Errno.valueOf(error).description();
   }
 }

@@ -44,20 +44,20 @@ final class StagedTree {
    * The name in {@code .ssyncd} under which a single entry is created before it is renamed into
    * place.
    */
-  static final String MADE = "made";
+  static final String SINGLE_ENTRY_NAME = "made";
 
-  private final Path own;
+  private final Path metadataDirectory;
   private final Path root;
-  private final Path unfinished;
-  private final DiskBlobs blobs;
-  private final Steps steps;
-  private final Owners owners = new Owners();
+  private final Path tempRoot;
+  private final DiskBlobStore blobs;
+  private final DiskWriteObserver steps;
+  private final FileOwnerResolver owners = new FileOwnerResolver();
   private final Set<String> directories = new HashSet<>();
 
-  StagedTree(Path own, long version, DiskBlobs blobs, Steps steps) {
-    this.own = own;
-    this.root = own.resolve(Long.toString(version));
-    this.unfinished = own.resolve(version + ".new");
+  StagedTree(Path metadataDirectory, long version, DiskBlobStore blobs, DiskWriteObserver steps) {
+    this.metadataDirectory = metadataDirectory;
+    this.root = metadataDirectory.resolve(Long.toString(version));
+    this.tempRoot = metadataDirectory.resolve(version + ".new");
     this.blobs = blobs;
     this.steps = steps;
   }
@@ -66,34 +66,36 @@ final class StagedTree {
    * Stages the entries that differ from the live directory. If a check command is configured,
    * stages the complete version and runs the command.
    *
-   * @param done receives the number of entries written so far
+   * @param onProgress receives the number of entries written so far
    * @throws RefusedException if the check command fails
    */
-  void fill(Manifest next, Found live, Programs programs, IntConsumer done)
+  void stageAndCheck(
+      Manifest next, FileSetScanResult live, FileSetCommandRunner programs, IntConsumer onProgress)
       throws IOException, RefusedException {
-    begin(live);
-    boolean whole = programs.haveCheck();
+    createEmptyTempRoot(live);
+    boolean stageAllFiles = programs.hasCheckCommand();
     Set<String> same =
         new HashSet<>(); // Files that equal the live ones are needed only for the check command,
-                         // and are deleted
+    // and are deleted
     // afterwards.
     int written = 0;
     for (TreeEntry entry : next.entries()) {
-      boolean differs = !entry.matches(live.entries.get(entry.path()));
-      if (whole || differs) {
+      boolean differs = !entry.equalsIgnoringTime(live.entries.get(entry.path()));
+      if (stageAllFiles || differs) {
         write(entry);
-        done.accept(++written);
+        onProgress.accept(++written);
       }
       if (!differs && entry.type() != Type.DIRECTORY) {
         same.add(entry.path());
       }
     }
-    Files.move(unfinished, root, StandardCopyOption.ATOMIC_MOVE);
-    if (whole) {
-      show(live.left);
+    Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
+    if (stageAllFiles) {
+      linkIgnoredFiles(live.ignored);
       programs.check(root);
       for (TreeEntry entry : next.entries()) {
-        if (entry.type() != Type.DIRECTORY && (same.contains(entry.path()) || !isAsMade(entry))) {
+        if (entry.type() != Type.DIRECTORY
+            && (same.contains(entry.path()) || !isUnmodified(entry))) {
           Files.deleteIfExists(root.resolve(entry.path()));
         }
       }
@@ -104,15 +106,15 @@ final class StagedTree {
    * Returns whether the check command left a staged entry unchanged. A changed entry is created
    * again during the switch.
    */
-  private boolean isAsMade(TreeEntry entry) throws IOException {
+  private boolean isUnmodified(TreeEntry entry) throws IOException {
     try {
-      Stat is = Stat.of(root.resolve(entry.path()));
+      FileStat stat = FileStat.of(root.resolve(entry.path()));
       return entry.type() == Type.LINK
-          ? is.kind() == Stat.LINK
-          : is.kind() == Stat.FILE
-              && is.size() == entry.size()
-              && is.modifiedNanos() == entry.modifiedMs() * Stat.NANOS
-              && is.permissions() == entry.mode();
+          ? stat.fileType() == FileStat.LINK
+          : stat.fileType() == FileStat.FILE
+              && stat.size() == entry.size()
+              && stat.modifiedNanos() == entry.modifiedMs() * FileStat.NANOS_PER_MS
+              && stat.permissions() == entry.mode();
     } catch (NoSuchFileException e) {
       return false;
     }
@@ -122,17 +124,17 @@ final class StagedTree {
    * Deletes all staged versions, and creates an empty staging directory with the owner and mode of
    * the live directory.
    */
-  private void begin(Found live) throws IOException {
-    steps.next("stage " + root.getFileName());
-    try (DirectoryStream<Path> all = Files.newDirectoryStream(own, "[0-9]*")) {
+  private void createEmptyTempRoot(FileSetScanResult live) throws IOException {
+    steps.beforeWrite("stage " + root.getFileName());
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(metadataDirectory, "[0-9]*")) {
       for (Path each : all) {
         delete(each);
       }
     }
-    OwnFiles.makeDirectory(unfinished);
-    Path unused = Files.setAttribute(unfinished, "unix:uid", live.root.uid());
-    unused = Files.setAttribute(unfinished, "unix:gid", live.root.gid());
-    unused = Files.setAttribute(unfinished, "unix:mode", live.root.permissions());
+    OwnFiles.makeDirectory(tempRoot);
+    Path unused = Files.setAttribute(tempRoot, "unix:uid", live.root.uid());
+    unused = Files.setAttribute(tempRoot, "unix:gid", live.root.gid());
+    unused = Files.setAttribute(tempRoot, "unix:mode", live.root.permissions());
   }
 
   boolean has(String path) {
@@ -145,17 +147,17 @@ final class StagedTree {
    * @return an empty list if the directory is not staged, or contains an entry that the version
    *     lacks
    */
-  List<TreeEntry> below(TreeEntry directory, Map<String, TreeEntry> version) {
+  List<TreeEntry> listSubtree(TreeEntry directory, Map<String, TreeEntry> version) {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
     for (int at = 0; at < all.size(); at++) {
-      if (all.get(at).type() == Type.DIRECTORY && !addNames(all.get(at).path(), version, all)) {
+      if (all.get(at).type() == Type.DIRECTORY && !addChildren(all.get(at).path(), version, all)) {
         return List.of();
       }
     }
     return all;
   }
 
-  private boolean addNames(String path, Map<String, TreeEntry> version, List<TreeEntry> to) {
+  private boolean addChildren(String path, Map<String, TreeEntry> version, List<TreeEntry> to) {
     Path directory = root.resolve(path);
     String[] names =
         Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? directory.toFile().list() : null;
@@ -172,66 +174,66 @@ final class StagedTree {
     return true;
   }
 
-  private Path above(String path) {
+  private Path parentOf(String path) {
     return root.resolve(TreeRules.parent(path));
   }
 
   /** Creates an entry and its parent directories in the staging directory. */
   private void write(TreeEntry entry) throws IOException {
-    Path to = unfinished.resolve(entry.path());
+    Path to = tempRoot.resolve(entry.path());
     String above = TreeRules.parent(entry.path());
     if (directories.add(above)) {
-      Files.createDirectories(unfinished.resolve(above));
+      Files.createDirectories(tempRoot.resolve(above));
     }
-    make(entry, to);
+    createEntry(entry, to);
   }
 
   /**
-   * Creates a single file, symbolic link or empty directory at {@link #MADE}, with the entry's
-   * owner and mode.
+   * Creates a single file, symbolic link or empty directory at {@link #SINGLE_ENTRY_NAME}, with the
+   * entry's owner and mode.
    */
-  void make(TreeEntry entry) throws IOException {
-    Files.deleteIfExists(own.resolve(MADE));
-    make(entry, own.resolve(MADE));
+  void createEntry(TreeEntry entry) throws IOException {
+    Files.deleteIfExists(metadataDirectory.resolve(SINGLE_ENTRY_NAME));
+    createEntry(entry, metadataDirectory.resolve(SINGLE_ENTRY_NAME));
   }
 
-  private void make(TreeEntry entry, Path made) throws IOException {
-    steps.next("make " + entry.path());
+  private void createEntry(TreeEntry entry, Path target) throws IOException {
+    steps.beforeWrite("make " + entry.path());
     switch (entry.type()) {
-      case DIRECTORY -> Files.createDirectory(made);
-      case LINK -> Files.createSymbolicLink(made, Path.of(String.valueOf(entry.target())));
-      case FILE -> copy(entry, made);
+      case DIRECTORY -> Files.createDirectory(target);
+      case LINK -> Files.createSymbolicLink(target, Path.of(String.valueOf(entry.target())));
+      case FILE -> copy(entry, target);
     }
     PosixFileAttributeView view =
-        Files.getFileAttributeView(made, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
-    owners.set(view, entry);
+        Files.getFileAttributeView(target, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+    owners.setOwnerAndMode(view, entry);
     if (entry.type() == Type.FILE) {
       FileTime modified = FileTime.fromMillis(entry.modifiedMs());
       view.setTimes(
           modified,
           FileTime.from(Instant.now()),
           null); // Pass both times, because Java otherwise makes an extra system call to read the
-                 // missing one.
+      // missing one.
     }
   }
 
-  private void copy(TreeEntry entry, Path made) throws IOException {
+  private void copy(TreeEntry entry, Path target) throws IOException {
     Hash hash = Objects.requireNonNull(entry.hash());
-    MessageDigest digest = Hash.digest();
-    byte[] piece = Contents.piece().array();
+    MessageDigest digest = Hash.newDigest();
+    byte[] buffer = FileContentIo.threadBuffer().array();
     try (InputStream from = blobs.open(hash);
-        FileChannel to = OwnFiles.create(made)) {
-      for (int read = from.read(piece); read >= 0; read = from.read(piece)) {
-        digest.update(piece, 0, read);
-        Contents.write(to, ByteBuffer.wrap(piece, 0, read));
-        blobs.pace.wrote(own, read);
+        FileChannel to = OwnFiles.create(target)) {
+      for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
+        digest.update(buffer, 0, read);
+        FileContentIo.writeFully(to, ByteBuffer.wrap(buffer, 0, read));
+        blobs.throttle.afterWrite(metadataDirectory, read);
       }
     } catch (EOFException e) {
-      blobs.doubtAll();
+      blobs.markAllUnverified();
       throw e;
     }
-    if (!Contents.is(digest, hash)) {
-      blobs.doubtAll();
+    if (!FileContentIo.matchesHash(digest, hash)) {
+      blobs.markAllUnverified();
       throw new IOException(
           "the stored contents of " + entry.path() + " are damaged on this member's disk");
     }
@@ -241,30 +243,30 @@ final class StagedTree {
    * Makes the live directory's ignored files visible to the check command. Each becomes a symbolic
    * link into {@code .ssyncd}, where the live directory is mounted during the check.
    */
-  private void show(Set<String> left) throws IOException {
-    if (left.isEmpty()) {
+  private void linkIgnoredFiles(Set<String> ignored) throws IOException {
+    if (ignored.isEmpty()) {
       return;
     }
-    Files.createDirectory(root.resolve(TreeRules.OWN));
-    for (String path : left) {
+    Files.createDirectory(root.resolve(TreeRules.METADATA_DIRECTORY));
+    for (String path : ignored) {
       Path to = root.resolve(path);
-      if (Files.isDirectory(above(path), LinkOption.NOFOLLOW_LINKS) && !has(path)) {
+      if (Files.isDirectory(parentOf(path), LinkOption.NOFOLLOW_LINKS) && !has(path)) {
         String up = "../".repeat(path.split("/", -1).length - 1);
-        Files.createSymbolicLink(to, Path.of(up + TreeRules.OWN, path));
+        Files.createSymbolicLink(to, Path.of(up + TreeRules.METADATA_DIRECTORY, path));
       }
     }
   }
 
   void delete() throws IOException {
-    steps.next("delete " + root.getFileName());
+    steps.beforeWrite("delete " + root.getFileName());
     delete(root);
-    delete(unfinished);
+    delete(tempRoot);
   }
 
   private static void delete(Path staged) throws IOException {
     // Delete the mount point first. If the live directory were still mounted there, this would fail
     // before any live file is deleted.
-    Files.deleteIfExists(staged.resolve(TreeRules.OWN));
+    Files.deleteIfExists(staged.resolve(TreeRules.METADATA_DIRECTORY));
     deleteAll(staged);
   }
 

@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -46,7 +46,7 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
    */
   void write(Path file) throws IOException {
     try (FileChannel to = OwnFiles.create(file)) {
-      Contents.write(to, ByteBuffer.wrap(encode().getBytes(StandardCharsets.UTF_8)));
+      FileContentIo.writeFully(to, ByteBuffer.wrap(encode().getBytes(StandardCharsets.UTF_8)));
       to.force(true);
     }
   }

@@ -2,9 +2,9 @@ package io.ssyncd.files.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.SetVersion.State;
 import io.ssyncd.files.TreeEntry;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -28,9 +28,9 @@ class DuplicateEditsTest {
       MEMBERS.forEach(cluster::awaitVersion);
       cluster.awaitEqual(MEMBERS);
 
-      assertThat(cluster.host("a").aside).containsExactly(Map.of("page", "crash c"));
-      assertThat(cluster.host("b").aside).containsExactly(Map.of("page", "crash c"));
-      assertThat(cluster.host("c").aside).isEmpty();
+      assertThat(cluster.host("a").conflictCopies).containsExactly(Map.of("page", "crash c"));
+      assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("page", "crash c"));
+      assertThat(cluster.host("c").conflictCopies).isEmpty();
     }
   }
 

@@ -1,19 +1,19 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.Blobs;
-import io.ssyncd.files.Displaced;
+import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.DisplacedEdit;
 import io.ssyncd.files.EditHistory;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.Merge;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
 import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.Withheld;
+import io.ssyncd.files.WithheldPath;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -49,11 +49,11 @@ final class FakeHost {
   /** What the service has read last. */
   SortedMap<String, String> service = new TreeMap<>();
 
-  final List<Map<String, String>> aside = new ArrayList<>();
-  private final Map<Displaced, String> displaced = new LinkedHashMap<>();
+  final List<Map<String, String>> conflictCopies = new ArrayList<>();
+  private final Map<DisplacedEdit, String> displaced = new LinkedHashMap<>();
 
   /** What its tree reports as withheld. */
-  volatile List<Withheld> withheld = List.of();
+  volatile List<WithheldPath> withheld = List.of();
 
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
@@ -81,7 +81,7 @@ final class FakeHost {
     live.put(path, text);
     edited = true;
     if (journal != null) { // as on a disk, whoever ends the switch puts it aside
-      aside.add(new TreeMap<>(Map.of(path, text)));
+      conflictCopies.add(new TreeMap<>(Map.of(path, text)));
     }
   }
 
@@ -100,7 +100,7 @@ final class FakeHost {
   /** All texts that are on this host somewhere. */
   synchronized Set<String> texts() {
     Set<String> texts = new HashSet<>(live.values());
-    aside.forEach(some -> texts.addAll(some.values()));
+    conflictCopies.forEach(some -> texts.addAll(some.values()));
     blobs.values().forEach(bytes -> texts.add(new String(bytes, StandardCharsets.UTF_8)));
     return texts;
   }
@@ -119,32 +119,32 @@ final class FakeHost {
   }
 
   /** Nothing of its live tree can be changed. */
-  synchronized void immutable(boolean is) {
+  synchronized void setImmutable(boolean is) {
     immutable = is;
   }
 
   /** Somebody copies files into the live tree still. */
-  synchronized void copying(boolean is) {
+  synchronized void setCopyInProgress(boolean is) {
     copying = is;
     edited = true;
   }
 
   /** Its new service knows a text no longer: the check refuses that from now on. */
-  synchronized void outdated(String text) {
+  synchronized void rejectInCheck(String text) {
     outdated = text;
   }
 
   /** Its tree holds what no set may; empty if it does not. */
-  synchronized void unreadable(String why) {
+  synchronized void setScanFailure(String why) {
     unreadable = why;
     edited = true;
   }
 
   /** Its disk is replaced by an empty one. */
-  synchronized void lose() {
+  synchronized void wipeDisk() {
     live.clear();
     blobs.clear();
-    aside.clear();
+    conflictCopies.clear();
     displaced.clear();
     held = Manifest.EMPTY;
     service = new TreeMap<>();
@@ -153,17 +153,17 @@ final class FakeHost {
   }
 
   /** Its data directory is gone, and its live tree is not. */
-  synchronized void forget() {
+  synchronized void deleteBlobs() {
     blobs.clear();
   }
 
   /** Somebody deletes what it keeps of a text. */
-  synchronized void forget(String text) {
+  synchronized void deleteBlobs(String text) {
     blobs.remove(Hash.of(text.getBytes(StandardCharsets.UTF_8)));
   }
 
   /** Its contents rot, but for the live tree. */
-  synchronized void damage() {
+  synchronized void corruptBlobs() {
     blobs.replaceAll((hash, bytes) -> new byte[] {1});
   }
 
@@ -210,7 +210,7 @@ final class FakeHost {
   }
 
   /** The ends of one process at this host's files. */
-  final class Process implements LocalTree, Blobs {
+  final class Process implements LocalTree, BlobStore {
     private FileSet set;
     private final Map<Long, Manifest> staged = new HashMap<>();
     private final EditHistory history = new EditHistory();
@@ -227,19 +227,19 @@ final class FakeHost {
       return this;
     }
 
-    private void alive() {
+    private void checkAlive() {
       if (dead) {
         throw new IllegalStateException(name + " has died");
       }
     }
 
-    private void step(String operation) {
-      alive();
+    private void crashIfScheduled(String operation) {
+      checkAlive();
       if (operation.equals(dies)) {
         dies = null;
         died = true;
         dead = true;
-        alive();
+        checkAlive();
       }
     }
 
@@ -259,7 +259,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean isDue() {
+    public boolean isScanDue() {
       synchronized (FakeHost.this) {
         return edited;
       }
@@ -275,18 +275,18 @@ final class FakeHost {
     @Override
     public Manifest read() {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         return manifest(live);
       }
     }
 
     @Override
-    public long dueInMs() {
+    public long millisUntilScanDue() {
       return Long.MAX_VALUE;
     }
 
     @Override
-    public void giveWayTo(BooleanSupplier traffic) {}
+    public void throttleWhile(BooleanSupplier traffic) {}
 
     @Override
     public void onChange(Runnable news) {}
@@ -297,14 +297,14 @@ final class FakeHost {
     }
 
     @Override
-    public long overflows() {
+    public long watchOverflowCount() {
       return 0;
     }
 
     @Override
     public Manifest scan(ScanDepth depth) throws RefusedException {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         edited = false;
         if (!unreadable.isEmpty()) {
           throw new RefusedException(Reason.UNSAFE, unreadable);
@@ -321,7 +321,7 @@ final class FakeHost {
           throw new RefusedException(Reason.SHRUNK, "more than half is gone");
         }
         live.values().forEach(text -> add(text.getBytes(StandardCharsets.UTF_8)));
-        step("collect");
+        crashIfScheduled("collect");
         check(tree);
         return tree;
       }
@@ -337,16 +337,16 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest keepLive() {
+    public Manifest storeLiveVersion() {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         live.values().forEach(text -> add(text.getBytes(StandardCharsets.UTF_8)));
         return held;
       }
     }
 
     @Override
-    public List<Hash> missing(Collection<Hash> some) {
+    public List<Hash> findMissing(Collection<Hash> some) {
       return some.stream().filter(hash -> !has(hash)).toList();
     }
 
@@ -354,8 +354,8 @@ final class FakeHost {
     public void stage(long number, Manifest next, IntConsumer done)
         throws IOException, RefusedException {
       synchronized (FakeHost.this) {
-        step("stage");
-        if (!missing(next.contents()).isEmpty()) {
+        crashIfScheduled("stage");
+        if (!findMissing(next.contentHashes()).isEmpty()) {
           throw new IOException("contents are missing");
         }
         check(next);
@@ -364,10 +364,11 @@ final class FakeHost {
     }
 
     @Override
-    public boolean switchTo(long number, Manifest next, Displaced.Cause cause, boolean preserveBase)
+    public boolean switchTo(
+        long number, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
         throws IOException {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         if (immutable) {
           throw new IOException("not permitted");
         }
@@ -378,30 +379,38 @@ final class FakeHost {
         Map<String, TreeEntry> local = manifest(live).byPath();
         history.observe(base, local);
         Manifest merged =
-            cause.merges() && version != 0 ? Merge.of(base, local, next.byPath(), history) : next;
+            cause.keepsNonConflictingEdits() && version != 0
+                ? ThreeWayMerge.mergeTrees(base, local, next.byPath(), history)
+                : next;
         journalTexts.clear();
         for (TreeEntry entry : merged.entries()) {
           journalTexts.put(
               entry.path(),
-              entry.matches(local.get(entry.path()))
+              entry.equalsIgnoringTime(local.get(entry.path()))
                   ? live.get(entry.path())
                   : new String(blobs.get(entry.hash()), StandardCharsets.UTF_8));
         }
         Map<String, String> edits = new TreeMap<>(live);
         edits.entrySet().removeAll(journalTexts.entrySet());
-        edits.keySet().removeIf(path -> !preserveBase && local.get(path).matches(base.get(path)));
+        edits
+            .keySet()
+            .removeIf(path -> !preserveBase && local.get(path).equalsIgnoringTime(base.get(path)));
         edits.forEach(
             (path, text) ->
                 displaced.put(
-                    new Displaced(
-                        path, "aside/" + aside.size() + "/" + path, cause, version, number),
+                    new DisplacedEdit(
+                        path,
+                        "aside/" + conflictCopies.size() + "/" + path,
+                        cause,
+                        version,
+                        number),
                     text));
         if (!edits.isEmpty()) {
-          aside.add(edits);
+          conflictCopies.add(edits);
         }
         journal = next;
         journalVersion = number;
-        step("switch");
+        crashIfScheduled("switch");
         apply(next, number);
         return !edits.isEmpty();
       }
@@ -410,7 +419,7 @@ final class FakeHost {
     @Override
     public void preserveRolledBack(long number, Manifest rolledBack, Manifest before) {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         for (TreeEntry entry : rolledBack.entries()) {
           String path = entry.path();
           byte[] bytes = blobs.get(entry.hash());
@@ -421,30 +430,31 @@ final class FakeHost {
               && displaced.entrySet().stream()
                   .noneMatch(
                       copy -> copy.getKey().path().equals(path) && copy.getValue().equals(text))) {
-            String copy = "aside/" + aside.size() + "/" + path;
+            String copy = "aside/" + conflictCopies.size() + "/" + path;
             displaced.put(
-                new Displaced(path, copy, Displaced.Cause.ROLLED_BACK, number, version), text);
-            aside.add(Map.of(path, text));
+                new DisplacedEdit(path, copy, DisplacedEdit.Cause.ROLLED_BACK, number, version),
+                text);
+            conflictCopies.add(Map.of(path, text));
           }
         }
       }
     }
 
     @Override
-    public long resume() {
-      return live();
+    public long resumeInterruptedSwitch() {
+      return liveVersion();
     }
 
     @Override
-    public void observe() {}
+    public void recordEditHistory() {}
 
     @Override
-    public List<Withheld> withheld() {
+    public List<WithheldPath> withheldPaths() {
       return withheld;
     }
 
     @Override
-    public List<Displaced> displaced() {
+    public List<DisplacedEdit> displacedEdits() {
       synchronized (FakeHost.this) {
         return List.copyOf(displaced.keySet());
       }
@@ -477,9 +487,9 @@ final class FakeHost {
     }
 
     @Override
-    public void acknowledge(long number, Manifest ours) {
+    public void markPublished(long number, Manifest ours) {
       synchronized (FakeHost.this) {
-        step("acknowledge");
+        crashIfScheduled("acknowledge");
         version = number;
         held = ours;
       }
@@ -487,14 +497,14 @@ final class FakeHost {
 
     @Override
     public void unstage(long number) {
-      alive();
+      checkAlive();
       staged.remove(number);
     }
 
     @Override
     public void reload() throws IOException, RefusedException {
       synchronized (FakeHost.this) {
-        step("reload");
+        crashIfScheduled("reload");
         if (!manifest(live).equals(held) && live.containsValue("refuse " + name)) {
           throw new EditsRefusedException(new RefusedException(Reason.CHECK, "an edit is bad"));
         }
@@ -509,17 +519,17 @@ final class FakeHost {
     }
 
     @Override
-    public long live() {
+    public long liveVersion() {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         return version;
       }
     }
 
     @Override
-    public List<Path> aside() {
+    public List<Path> conflictDirectories() {
       synchronized (FakeHost.this) {
-        return aside.stream().map(each -> Path.of("aside", name)).toList();
+        return conflictCopies.stream().map(each -> Path.of("aside", name)).toList();
       }
     }
 
@@ -529,7 +539,7 @@ final class FakeHost {
     }
 
     @Override
-    public void doubt(Collection<Hash> some) {
+    public void markForVerification(Collection<Hash> some) {
       synchronized (FakeHost.this) {
         some.forEach(
             hash ->
@@ -539,7 +549,7 @@ final class FakeHost {
     }
 
     @Override
-    public Batch batch() {
+    public Batch newBatch() {
       List<byte[]> came = new ArrayList<>();
       return new Batch() {
         @Override
@@ -554,7 +564,7 @@ final class FakeHost {
         @Override
         public void close() {
           synchronized (FakeHost.this) {
-            alive();
+            checkAlive();
             came.forEach(Process.this::add);
           }
         }
@@ -582,9 +592,9 @@ final class FakeHost {
     }
 
     @Override
-    public void keep(Collection<Hash> named) {
+    public void retainOnly(Collection<Hash> named) {
       synchronized (FakeHost.this) {
-        alive();
+        checkAlive();
         blobs.keySet().retainAll(named);
       }
     }

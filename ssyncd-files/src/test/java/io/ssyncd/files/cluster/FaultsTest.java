@@ -2,7 +2,7 @@ package io.ssyncd.files.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.FileSetVersion;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -30,13 +30,13 @@ class FaultsTest {
   private int files;
 
   @Test
-  void aFewRounds() throws Exception {
+  void convergesWithoutDataLossAfterFewRandomFaults() throws Exception {
     rounds(new Random().nextLong(), 4);
   }
 
   @Test
   @Tag("share-3")
-  void manyRounds() throws Exception {
+  void convergesWithoutDataLossAfterManyRandomFaults() throws Exception {
     rounds(new Random().nextLong(), 40);
   }
 
@@ -45,7 +45,8 @@ class FaultsTest {
     Random random = new Random(seed);
     try (FilesCluster cluster =
         new FilesCluster(directory, random.nextBoolean(), "a", "b", "c").start()) {
-      assertThat(cluster.publish("a", "index", "hello").state()).isEqualTo(SetVersion.State.PROVEN);
+      assertThat(cluster.publish("a", "index", "hello").state())
+          .isEqualTo(FileSetVersion.State.PROVEN);
       cluster.awaitEqual(MEMBERS);
       for (int round = 0; round < count; round++) {
         log.info("round {}", round);
@@ -76,19 +77,19 @@ class FaultsTest {
     for (int authors = 1 + random.nextInt(2); authors > 0; authors--) {
       String author = pick(MEMBERS, random);
       write(cluster, author);
-      CompletableFuture<SetVersion> unused = cluster.publish(author);
+      CompletableFuture<FileSetVersion> unused = cluster.publish(author);
     }
     if (random.nextInt(4) == 0) {
       cluster.nodes.log.elect(pick(MEMBERS, random));
     }
     // Whoever dies does so within its next publication, if it has a part in one.
-    mend(cluster);
+    restartDeadMembersAndElectLeader(cluster);
     // Edits stay on their member until it publishes them, so each member gets a turn.
     FilesCluster.awaitThat(
         "all are equal",
         () -> {
           for (String author : MEMBERS) {
-            if (!isPublished(cluster, author)) {
+            if (!tryPublish(cluster, author)) {
               return false;
             }
           }
@@ -100,7 +101,7 @@ class FaultsTest {
   }
 
   /** Operators bring the dead back, elect where nobody leads, and correct what is bad. */
-  private static void mend(FilesCluster cluster) throws Exception {
+  private static void restartDeadMembersAndElectLeader(FilesCluster cluster) throws Exception {
     for (String member : MEMBERS) {
       if (cluster.host(member).isDead()) {
         cluster.kill(member);
@@ -113,15 +114,15 @@ class FaultsTest {
   }
 
   /** Tries again until nothing is in its way. */
-  private boolean isPublished(FilesCluster cluster, String author) throws Exception {
-    mend(cluster);
+  private boolean tryPublish(FilesCluster cluster, String author) throws Exception {
+    restartDeadMembersAndElectLeader(cluster);
     for (String member : MEMBERS) {
       cluster.host(member).edit("config", "good");
     }
     write(cluster, author);
     return cluster
         .publish(author)
-        .handle((version, error) -> error == null && version.state() == SetVersion.State.PROVEN)
+        .handle((version, error) -> error == null && version.state() == FileSetVersion.State.PROVEN)
         .completeOnTimeout(false, 3, TimeUnit.SECONDS)
         .get();
   }

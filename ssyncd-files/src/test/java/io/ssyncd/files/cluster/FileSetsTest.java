@@ -5,12 +5,12 @@ import static io.ssyncd.files.cluster.FilesCluster.awaitThat;
 import static io.ssyncd.node.TestCluster.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.SetStatus;
-import io.ssyncd.files.SetVersion;
-import io.ssyncd.files.SetVersion.State;
-import io.ssyncd.files.Withheld;
+import io.ssyncd.files.WithheldPath;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -60,23 +60,23 @@ class FileSetsTest {
   }
 
   @Test
-  void editsAndWithheldFilesAreNoFailureToApplyTheNextVersion() throws Exception {
+  void localEditsAndWithheldFilesDoNotCountAsApplyFailure() throws Exception {
     begin(false, "a", "b", "w");
     long next = cluster.publish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
-    cluster.host("a").withheld = List.of(new Withheld("shop.key", Withheld.Cause.ACL));
+    cluster.host("a").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
     cluster.host("b").edit("page", "draft");
     for (String member : List.of("a", "b")) {
-      LocalSet local = cluster.sets(member).started().all().get(SET);
-      awaitThat(member + " reports its files", () -> !local.state().text().isEmpty());
+      FileSetWorker local = cluster.sets(member).requireStarted().all().get(SET);
+      awaitThat(member + " reports its files", () -> !local.state().problem().isEmpty());
       assertThat(local.state().isBlocked()).as("grounds for files-behind").isFalse();
-      assertThat(SetReadiness.judge(local, local.state(), next).reason())
+      assertThat(FileSetReadiness.evaluate(local, local.state(), next).reason())
           .isEqualTo("version " + next + " is being applied");
     }
   }
 
   @Test
-  void aDifferenceCountsOnlyAfterASecondAndEditsAreDeliberate() throws Exception {
+  void localEditAffectsReadinessAfterOneSecondAndIsDeliberate() throws Exception {
     begin(false, "a", "b", "w");
     assertThat(cluster.sets("a").readiness()).as("no version yet").isEmpty();
     cluster.publish("a", "index", "hello");
@@ -85,7 +85,7 @@ class FileSetsTest {
 
     cluster.host("b").edit("index", "draft");
     awaitThat("it is said", () -> warnings("b").contains("files-unpublished"));
-    SetReadiness readiness = new SetReadiness(cluster.sets("b").started());
+    FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").requireStarted());
     long second = Readiness.MAX_DELAY.toNanos();
     assertThat(readiness.bySubject(0)).containsEntry("files web", Readiness.READY);
     assertThat(readiness.bySubject(second)).containsEntry("files web", Readiness.READY);
@@ -95,7 +95,7 @@ class FileSetsTest {
   @Test
   void acceptsOperatorRequestsDuringABurstOfEvents() throws Exception {
     begin(false, "a", "b", "w");
-    LocalSet local = cluster.sets("b").started().all().get(SET);
+    FileSetWorker local = cluster.sets("b").requireStarted().all().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
     local.execute(burstIsOver::join);
     for (int event = 0; event < 10_000; event++) {
@@ -109,7 +109,7 @@ class FileSetsTest {
   }
 
   @Test
-  void aBalancerThatForgotASetIsNotReady() throws Exception {
+  void balancerWithoutTheFileSetConfiguredIsNotReady() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.hosts.remove("c");
     cluster.start().publish("a", "index", "hello");
@@ -118,11 +118,11 @@ class FileSetsTest {
 
   private static RefusedException refusal(CompletableFuture<?> of) {
     assertThat(of).failsWithin(PATIENCE);
-    return (RefusedException) of.handle((done, error) -> Shared.cause(error)).join();
+    return (RefusedException) of.handle((done, error) -> FileSetContext.unwrapCause(error)).join();
   }
 
   @Test
-  void whatOnePublishesIsLiveOnAllAndTheBalancerWithTrafficReloadsLast() throws Exception {
+  void publishedVersionGoesLiveEverywhereAndVipHolderReloadsLast() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c", "w");
     InetAddress vip = InetAddress.getByName("192.0.2.1");
     cluster.nodes.vip = List.of(vip);
@@ -130,41 +130,41 @@ class FileSetsTest {
     cluster.start();
     awaitThat(
         "all know who has the address",
-        () -> cluster.holders().equals(Map.of("a", "a", "b", "a", "c", "a", "w", "a")));
+        () -> cluster.vipHolderByMember().equals(Map.of("a", "a", "b", "a", "c", "a", "w", "a")));
 
-    SetVersion first = cluster.publish("b", "index", "hello".repeat(50_000));
+    FileSetVersion first = cluster.publish("b", "index", "hello".repeat(50_000));
     assertThat(first.state()).isEqualTo(State.PROVEN);
     assertThat(first.author()).isEqualTo("b");
     cluster.awaitEqual(List.of("a", "b", "c"));
     assertThat(cluster.reloads).containsExactly("b", "c", "a");
 
-    SetVersion second = cluster.publish("a", "page", "more");
+    FileSetVersion second = cluster.publish("a", "page", "more");
     assertThat(second.base()).isEqualTo(first.number());
     cluster.awaitEqual(List.of("a", "b", "c"));
     assertThat(cluster.sets("c").history(SET))
-        .extracting(SetVersion::number)
+        .extracting(FileSetVersion::number)
         .containsExactly(second.number(), first.number());
     awaitThat(
         "all are told to be equal",
         () ->
             cluster.sets("c").status().get(0).members().stream()
-                .allMatch(SetStatus.MemberTree::equal));
+                .allMatch(FileSetStatus.MemberCopyStatus::equal));
     assertThat(cluster.sets("c").verify(SET))
         .succeedsWithin(PATIENCE)
         .satisfies(
             status ->
                 assertThat(status.members())
-                    .extracting(SetStatus.MemberTree::name)
+                    .extracting(FileSetStatus.MemberCopyStatus::name)
                     .containsExactly("a", "b", "c"))
         .satisfies(status -> assertThat(status.members()).allMatch(member -> member.readMs() > 0));
     awaitThat("all is well", () -> warnings("c").isEmpty());
   }
 
   @Test
-  void whatOneRefusesGoesLiveOnNone() throws Exception {
+  void versionRefusedByOneMemberGoesLiveNowhere() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    SetVersion bad = cluster.publish("a", "page", "refuse c");
+    FileSetVersion bad = cluster.publish("a", "page", "refuse c");
     assertThat(bad.state()).isEqualTo(State.DROPPED);
     assertThat(bad.why()).isEqualTo("c: page is bad");
     assertThat(cluster.host("b").live()).containsOnlyKeys("index");
@@ -178,20 +178,20 @@ class FileSetsTest {
   }
 
   @Test
-  void aReloadThatFailsOnTheSecondMemberTakesItBack() throws Exception {
+  void reloadFailureOnSecondMemberRollsBackVersion() throws Exception {
     begin(false, "a", "b", "c");
-    SetVersion good = cluster.publish("a", "index", "hello");
+    FileSetVersion good = cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
     cluster.reloads.clear();
-    SetVersion bad = cluster.publish("c", "page", "crash b");
+    FileSetVersion bad = cluster.publish("c", "page", "crash b");
     assertThat(bad.state()).isEqualTo(State.BACK);
     assertThat(bad.why()).isEqualTo("b: page is bad");
     awaitThat("who had reloaded does so again", () -> cluster.reloads.size() == 4);
     cluster.awaitEqual(List.of("a", "b", "c"));
-    assertThat(cluster.host("c").aside)
+    assertThat(cluster.host("c").conflictCopies)
         .as("its author's")
         .containsExactly(Map.of("page", "crash b"));
-    assertThat(cluster.host("a").aside).isEmpty();
+    assertThat(cluster.host("a").conflictCopies).isEmpty();
     assertThat(cluster.host("a").version()).isEqualTo(good.number());
     assertThat(cluster.reloads)
         .as("c had not, and keeps what it runs with")
@@ -200,10 +200,10 @@ class FileSetsTest {
   }
 
   @Test
-  void whatNobodyEditedIsNotPutAsideWhenItIsTakenBack() throws Exception {
+  void rollbackCreatesNoConflictCopyOfUneditedFiles() throws Exception {
     begin(false, "a", "b");
     cluster.publish("a", "index", "hello");
-    SetVersion bad = cluster.publish("a", "index", "crash b");
+    FileSetVersion bad = cluster.publish("a", "index", "crash b");
     cluster.awaitVersion("a");
     cluster.awaitEqual(List.of("a", "b"));
 
@@ -212,14 +212,14 @@ class FileSetsTest {
         .satisfies(again -> assertThat(again.state()).isEqualTo(State.BACK));
 
     cluster.awaitVersion("b");
-    assertThat(cluster.host("b").aside).isEmpty();
+    assertThat(cluster.host("b").conflictCopies).isEmpty();
   }
 
   @Test
-  void whatIsPutAsideIsSaidWithoutAScan() throws Exception {
+  void warnsAboutConflictCopiesEvenIfScanFails() throws Exception {
     begin(false, "a", "b");
     cluster.host("b").edit("index", "its own");
-    cluster.host("b").unreadable("no scan ends");
+    cluster.host("b").setScanFailure("no scan ends");
 
     cluster.publish("a", "index", "hello");
 
@@ -227,71 +227,71 @@ class FileSetsTest {
   }
 
   @Test
-  void whoAgreedAndCannotChangeItsFilesTakesItBack() throws Exception {
+  void rollsBackWhenMemberCannotApplyStagedVersion() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
-    cluster.host("b").immutable(true);
-    SetVersion back = cluster.publish("a", "index", "other");
+    cluster.host("b").setImmutable(true);
+    FileSetVersion back = cluster.publish("a", "index", "other");
     assertThat(back.state()).isEqualTo(State.BACK);
     assertThat(back.why()).startsWith("b: ").endsWith("not permitted");
     cluster.awaitEqual(List.of("a", "b", "c"));
     assertThat(cluster.host("a").live()).containsEntry("index", "hello");
     awaitThat("it says that it is equal", () -> isEqual("b"));
 
-    cluster.host("b").immutable(false);
+    cluster.host("b").setImmutable(false);
     cluster.publish("a", "index", "other");
     cluster.awaitEqual(List.of("a", "b", "c"));
   }
 
   @Test
-  void twoAuthorsAtOnceEndEqualAndNothingIsLost() throws Exception {
+  void concurrentPublishersConvergeWithoutLosingEdits() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
     cluster.host("a").edit("page", "of a");
     cluster.host("b").edit("page", "of b");
-    CompletableFuture<SetVersion> one = cluster.publish("a");
-    CompletableFuture<SetVersion> other = cluster.publish("b");
+    CompletableFuture<FileSetVersion> one = cluster.publish("a");
+    CompletableFuture<FileSetVersion> other = cluster.publish("b");
     assertThat(one.handle((v, e) -> e == null)).succeedsWithin(PATIENCE);
     boolean first = !one.isCompletedExceptionally();
     assertThat(refusal(first ? other : one).reason()).isEqualTo(RefusedException.Reason.CONFLICT);
     assertThat(first ? one : other).succeedsWithin(PATIENCE);
     cluster.awaitEqual(List.of("a", "b", "c"));
     String loser = first ? "b" : "a";
-    assertThat(cluster.host(loser).aside).containsExactly(Map.of("page", "of " + loser));
+    assertThat(cluster.host(loser).conflictCopies).containsExactly(Map.of("page", "of " + loser));
     awaitThat("it is said", () -> warnings(loser).contains("files-aside"));
   }
 
   @Test
-  void aNewMemberIsFilledByWhoeverHasItWholeAndEmptiesNoOther() throws Exception {
+  void emptyMemberFetchesFromIntactPeerWithoutWipingOthers() throws Exception {
     begin(true, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
     cluster.kill("c");
-    cluster.host("c").lose();
+    cluster.host("c").wipeDisk();
     cluster.publish("a", "page", "more");
     cluster.restart("c");
     cluster.awaitEqual(List.of("a", "b", "c"));
     assertThat(cluster.host("a").live()).containsOnlyKeys("index", "page");
     assertThat(cluster.sets("a").history(SET)).hasSize(2);
 
-    cluster.host("a").damage();
+    cluster.host("a").corruptBlobs();
     cluster.kill("c");
-    cluster.host("c").lose();
+    cluster.host("c").wipeDisk();
     cluster.restart("c");
     cluster.awaitEqual(List.of("a", "b", "c"));
   }
 
   @Test
-  void aHostWhoseDataDirectoryIsNewReloadsOnceAndKnowsThatItIsEqual() throws Exception {
+  void memberWithNewDataDirectoryReloadsOnceAndReportsInSync() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
     cluster.kill("b");
-    cluster.host("b").forget();
-    Files.delete(cluster.memory("b").resolve(SET + ".set"));
-    Files.delete(cluster.memory("b"));
+    cluster.host("b").deleteBlobs();
+    Files.delete(cluster.stateDirectory("b").resolve(SET + ".set"));
+    Files.delete(cluster.stateDirectory("b"));
     cluster.reloads.clear();
     cluster.restart("b");
     awaitThat("it reloads", () -> cluster.reloads.equals(List.of("b")));
@@ -309,7 +309,7 @@ class FileSetsTest {
         .anyMatch(each -> each.name().equals(member) && each.equal());
   }
 
-  private SetStatus.MemberTree tree(String member) {
+  private FileSetStatus.MemberCopyStatus tree(String member) {
     return cluster.sets("a").status().get(0).members().stream()
         .filter(each -> each.name().equals(member))
         .findFirst()
@@ -318,17 +318,17 @@ class FileSetsTest {
 
   /** A scan may come due in the midst of it, and operators may ask for one. */
   @Test
-  void whatIsStillBeingCopiedIsNotPublished() throws Exception {
+  void doesNotPublishWhileFilesAreBeingCopied() throws Exception {
     begin(true, "a", "b");
-    SetVersion first = cluster.publish("a", "index", "hello");
+    FileSetVersion first = cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b"));
-    cluster.host("b").copying(true);
+    cluster.host("b").setCopyInProgress(true);
     cluster.host("b").edit("index", "half");
     awaitThat("it is seen", () -> !tree("b").equal());
     assertThat(cluster.sets("b").manifest(SET, "")).succeedsWithin(PATIENCE);
     assertThat(cluster.sets("b").history(SET).get(0).number()).isEqualTo(first.number());
     cluster.host("b").edit("index", "whole");
-    cluster.host("b").copying(false);
+    cluster.host("b").setCopyInProgress(false);
     awaitThat("it is there", () -> "whole".equals(cluster.host("a").live().get("index")));
   }
 
@@ -339,47 +339,47 @@ class FileSetsTest {
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b"));
     FakeHost author = cluster.host("a");
-    cluster.host("b").outdated("wanted");
+    cluster.host("b").rejectInCheck("wanted");
     author.edit("index", "wanted");
     awaitThat("the edit is refused", () -> warnings("a").contains("files-unpublished"));
 
     // While b is locked, the second edit cannot go live before a has become unsettled.
     synchronized (cluster.host("b")) {
-      cluster.host("b").outdated("");
+      cluster.host("b").rejectInCheck("");
       int versions = cluster.sets("a").history(SET).size();
       author.edit("index", "other");
       awaitThat("it is proposed", () -> cluster.sets("a").history(SET).size() > versions);
-      author.copying(true);
+      author.setCopyInProgress(true);
     }
     awaitThat("it is live", () -> "other".equals(cluster.host("b").service().get("index")));
     author.edit("index", "wanted");
-    author.copying(false);
+    author.setCopyInProgress(false);
 
     awaitThat("it is published", () -> "wanted".equals(cluster.host("b").live().get("index")));
   }
 
   /** Else what one leaves out already would be deleted on the others. */
   @Test
-  void nobodyPublishesWhileMembersLeaveOutOtherFiles() throws Exception {
+  void refusesToPublishWhileMembersHaveDifferentExcludes() throws Exception {
     begin(false, "a", "b");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b"));
-    cluster.sets("b").exchange(cluster.leavingOut("local"));
+    cluster.sets("b").reconfigure(cluster.setExcluding("local"));
     awaitThat("it is said", () -> warnings("a").contains("files-differ"));
     cluster.host("a").edit("index", "more");
     assertThat(refusal(cluster.publish("a"))).hasMessageContaining("exclude or only differs on b");
-    cluster.sets("a").exchange(cluster.leavingOut("local"));
+    cluster.sets("a").reconfigure(cluster.setExcluding("local"));
     awaitThat("they agree", () -> !warnings("a").contains("files-differ"));
     assertThat(cluster.publish("a", "index", "more").state()).isEqualTo(State.PROVEN);
   }
 
   @Test
-  void thereIsAWayBackThoughContentsWereDeletedOnAllMembers() throws Exception {
+  void rollsBackEvenIfBlobsWereDeletedOnAllMembers() throws Exception {
     begin(false, "a", "b");
     cluster.publish("a", "index", "good");
     cluster.awaitEqual(List.of("a", "b"));
-    cluster.host("a").forget("good");
-    cluster.host("b").forget("good");
+    cluster.host("a").deleteBlobs("good");
+    cluster.host("b").deleteBlobs("good");
 
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
 
@@ -389,12 +389,12 @@ class FileSetsTest {
 
   @Test
   @Tag("long")
-  void oldContentsLeaveTheirAuthorToo_andRefusedOnesStayWithItAlone() throws Exception {
+  void prunesOldBlobsEverywhereAndKeepsRefusedBlobsOnlyOnAuthor() throws Exception {
     begin(false, "a", "b");
     cluster.publish("a", "key", "secret");
     cluster.awaitEqual(List.of("a", "b"));
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
-    for (int i = 0; i <= cluster.leavingOut().keep(); i++) {
+    for (int i = 0; i <= cluster.setExcluding().keep(); i++) {
       cluster.publish("b", "key", "next " + i);
       cluster.awaitEqual(List.of("a", "b"));
     }
@@ -408,7 +408,7 @@ class FileSetsTest {
   }
 
   @Test
-  void aFirstVersionThatIsTakenBackStaysAndIsNamed() throws Exception {
+  void warnsWhenFailedFirstVersionHasNoRollbackTarget() throws Exception {
     begin(false, "a", "b");
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
     awaitThat(
@@ -422,12 +422,12 @@ class FileSetsTest {
 
   /** A service that was upgraded may refuse its old configuration, and then takes a new one. */
   @Test
-  void whereThereIsNoWayBackThereIsOneForward() throws Exception {
+  void publishesNewVersionAfterRollbackFails() throws Exception {
     begin(false, "a", "b");
     cluster.publish("a", "index", "old");
     cluster.awaitEqual(List.of("a", "b"));
-    cluster.host("a").outdated("old");
-    cluster.host("b").outdated("old");
+    cluster.host("a").rejectInCheck("old");
+    cluster.host("b").rejectInCheck("old");
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
     awaitThat("it is said", () -> warnings("a").contains("files-behind"));
     assertThat(cluster.publish("a", "index", "new").state()).isEqualTo(State.PROVEN);
@@ -435,7 +435,7 @@ class FileSetsTest {
   }
 
   @Test
-  void aServiceThatCannotReadTheVersionIsNotEqual() throws Exception {
+  void memberWhoseReloadFailedIsNotInSync() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
@@ -448,11 +448,11 @@ class FileSetsTest {
   }
 
   @Test
-  void aTreeThatCannotBeReadSaysWhyWhenAllAreAsked() throws Exception {
+  void verifyReportsWhyMembersTreeIsUnreadable() throws Exception {
     begin(false, "a", "b");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b"));
-    cluster.host("b").unreadable("out links to /etc");
+    cluster.host("b").setScanFailure("out links to /etc");
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
     assertThat(tree("b").equal()).isFalse();
     assertThat(tree("b").text()).contains("out links to /etc");
@@ -464,7 +464,7 @@ class FileSetsTest {
   }
 
   @Test
-  void aMemberWithoutFileSetsIsNamedAndNoneIsEndedByThem() throws Exception {
+  void memberWithoutFileSetSupportBlocksPublishingButKeepsRunning() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "w");
     Function<String, List<ClusterService>> with = cluster.nodes.services;
     cluster.nodes.services = name -> name.equals("w") ? List.of() : with.apply(name);
@@ -486,7 +486,7 @@ class FileSetsTest {
   }
 
   @Test
-  void aLeaderWhosePoundTakesNothingYetStillDecides() throws Exception {
+  void leaderPublishesWhilePromotionIsBlockedOnPound() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -500,7 +500,7 @@ class FileSetsTest {
   }
 
   @Test
-  void editsArePublishedByThemselvesAndAloneIsSaid() throws Exception {
+  void autoPublishesEditsAndWarnsWhenOnlyOneCopyExists() throws Exception {
     begin(true, "a", "b", "w");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b"));
@@ -518,7 +518,7 @@ class FileSetsTest {
   }
 
   @Test
-  void whoRefusesWhatOthersHaveKeepsItsOwnAndSaysWhy() throws Exception {
+  void memberRefusingLiveVersionKeepsItsFilesAndReportsWhy() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
@@ -534,9 +534,9 @@ class FileSetsTest {
   }
 
   @Test
-  void oldVersionsComeBackAndADryRunChangesNothing() throws Exception {
+  void restoresOldVersionsAndDryRunChangesNothing() throws Exception {
     begin(false, "a", "b", "c");
-    SetVersion first = cluster.publish("a", "index", "one");
+    FileSetVersion first = cluster.publish("a", "index", "one");
     cluster.publish("a", "index", "two");
     cluster.host("a").edit("index", "three");
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
@@ -562,7 +562,7 @@ class FileSetsTest {
 
   /** Else the first host would take its old files for an edit of the new ones. */
   @Test
-  void whatOneHostTriedAndUndidComesFromAnotherAllTheSame() throws Exception {
+  void appliesVersionIdenticalToRevertedLocalDryRun() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "one");
     cluster.awaitEqual(List.of("a", "b", "c"));
@@ -577,7 +577,7 @@ class FileSetsTest {
   }
 
   @Test
-  void withoutAMajorityNothingGoesLiveButWhatIsKnownComesBack() throws Exception {
+  void restoresLastKnownVersionWithoutQuorum() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b", "c"));
@@ -592,25 +592,27 @@ class FileSetsTest {
   }
 
   @Test
-  void smallContentsTravelTogetherAndLargeOnesInPieces() throws Exception {
+  void transfersSmallBlobsInBatchesAndLargeBlobsInChunks() throws Exception {
     begin(false, "a", "b");
-    for (int i = 0; i < 2 * Question.MOST_WHOLE; i++) {
+    for (int i = 0; i < 2 * FileSetPeerRequest.MAX_BLOBS_PER_REQUEST; i++) {
       cluster.host("a").edit("small" + i, "text " + i);
     }
-    for (int bytes = Question.CHUNK_BYTES - 3; bytes <= Question.CHUNK_BYTES; bytes++) {
+    for (int bytes = FileSetPeerRequest.CHUNK_BYTES - 3;
+        bytes <= FileSetPeerRequest.CHUNK_BYTES;
+        bytes++) {
       cluster.host("a").edit("large" + bytes, "x".repeat(bytes));
     }
-    cluster.publish("a", "larger", "x".repeat(3 * Question.CHUNK_BYTES));
+    cluster.publish("a", "larger", "x".repeat(3 * FileSetPeerRequest.CHUNK_BYTES));
     cluster.awaitEqual(List.of("a", "b"));
     assertThat(cluster.host("b").live()).isEqualTo(cluster.host("a").live());
   }
 
   @Test
-  void contentsAreToldToMembersOfTheSetAlone() throws Exception {
+  void servesBlobsOnlyToMembersOfTheFileSet() throws Exception {
     begin(false, "a", "b", "w");
-    SetVersion version = cluster.publish("a", "key", "secret");
+    FileSetVersion version = cluster.publish("a", "key", "secret");
     Hash key = Hash.of(Bytes.utf8("secret").toArray());
-    byte[] question = Question.chunk(SET, version.manifest(), key, 0).encode().toArray();
+    byte[] question = FileSetPeerRequest.chunk(SET, version.manifest(), key, 0).encode().toArray();
     assertThat(cluster.sets("a").answer("b", question))
         .succeedsWithin(PATIENCE)
         .isEqualTo(Bytes.utf8("secret").toArray());
@@ -619,7 +621,9 @@ class FileSetsTest {
         .withThrowableThat()
         .withMessageContaining("w is not a member");
     byte[] other =
-        Question.chunk(SET, version.manifest(), Hash.of(new byte[1]), 0).encode().toArray();
+        FileSetPeerRequest.chunk(SET, version.manifest(), Hash.of(new byte[1]), 0)
+            .encode()
+            .toArray();
     assertThat(cluster.sets("a").answer("b", other))
         .failsWithin(PATIENCE)
         .withThrowableThat()

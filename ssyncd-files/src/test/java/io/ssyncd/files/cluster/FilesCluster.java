@@ -3,8 +3,8 @@ package io.ssyncd.files.cluster;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.SetStatus;
-import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
@@ -24,8 +24,8 @@ import java.util.concurrent.TimeUnit;
 final class FilesCluster implements AutoCloseable {
   static final String SET = "web";
 
-  private static final Tuning TUNING =
-      new Tuning(
+  private static final FileSetTimings TUNING =
+      new FileSetTimings(
           Duration.ofMillis(10),
           Duration.ofMillis(5),
           Duration.ofMillis(200),
@@ -62,16 +62,16 @@ final class FilesCluster implements AutoCloseable {
 
   FilesCluster start() throws LogRefusedException {
     nodes.startAll();
-    nodes.lead("a");
+    nodes.electAndAwaitIngest("a");
     return this;
   }
 
   private FileSet set() {
-    return leavingOut();
+    return setExcluding();
   }
 
   /** The set with other excludes. */
-  FileSet leavingOut(String... names) {
+  FileSet setExcluding(String... names) {
     return new FileSet(
         SET,
         Path.of("/srv/web"),
@@ -90,13 +90,13 @@ final class FilesCluster implements AutoCloseable {
     FakeHost.Process process = host.start(set());
     List<FileSet> sets = hosts.containsKey(name) ? List.of(set()) : List.of();
     ClusterFiles made =
-        new ClusterFiles(sets, set -> process.of(set), process, memory(name), TUNING);
+        new ClusterFiles(sets, set -> process.of(set), process, stateDirectory(name), TUNING);
     files.put(name, made);
     return List.of(made);
   }
 
   /** Where a member remembers how its sets stand; it makes that itself. */
-  Path memory(String name) {
+  Path stateDirectory(String name) {
     return directory.resolve("files-" + name);
   }
 
@@ -108,12 +108,12 @@ final class FilesCluster implements AutoCloseable {
     return files.get(name);
   }
 
-  CompletableFuture<SetVersion> publish(String by) {
+  CompletableFuture<FileSetVersion> publish(String by) {
     return sets(by).publish(SET, Optional.empty(), "", false, false);
   }
 
   /** Writes a file there, publishes the tree, and waits for what becomes of it. */
-  SetVersion publish(String by, String path, String text) {
+  FileSetVersion publish(String by, String path, String text) {
     host(by).edit(path, text);
     return publish(by).orTimeout(30, TimeUnit.SECONDS).join();
   }
@@ -155,11 +155,11 @@ final class FilesCluster implements AutoCloseable {
   }
 
   /** Who has the service address, by the word of each member. */
-  Map<String, String> holders() {
+  Map<String, String> vipHolderByMember() {
     Map<String, String> holders = new TreeMap<>();
     files.forEach(
         (name, its) ->
-            its.started().shared().link().members().stream()
+            its.requireStarted().shared().link().members().stream()
                 .filter(ClusterLink.Member::holdsAddress)
                 .forEach(member -> holders.put(name, member.name())));
     return holders;
@@ -170,7 +170,7 @@ final class FilesCluster implements AutoCloseable {
     awaitThat(
         member + " is there",
         () -> {
-          SetStatus status = sets(member).status().get(0);
+          FileSetStatus status = sets(member).status().get(0);
           return status.coming() == null && host(member).version() == status.current().number();
         });
   }

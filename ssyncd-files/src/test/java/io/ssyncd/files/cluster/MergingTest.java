@@ -6,8 +6,8 @@ import static io.ssyncd.node.TestCluster.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.Dismissal;
-import io.ssyncd.files.SetVersion.State;
-import io.ssyncd.files.Withheld;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.WithheldPath;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import java.nio.file.Path;
@@ -76,10 +76,10 @@ class MergingTest {
   @Test
   void withheldFilesAreNamedAndCountedOnTheirMember() throws Exception {
     begin(true);
-    cluster.host("b").withheld = List.of(new Withheld("shop.key", Withheld.Cause.ACL));
+    cluster.host("b").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
     assertThat(texts("b", "files-withheld")).singleElement().asString().contains("shop.key");
-    assertThat(cluster.sets("b").withheld().get(SET)).hasSize(1);
-    assertThat(cluster.sets("a").withheld().get(SET)).isEmpty();
+    assertThat(cluster.sets("b").withheldPaths().get(SET)).hasSize(1);
+    assertThat(cluster.sets("a").withheldPaths().get(SET)).isEmpty();
   }
 
   @Test
@@ -88,7 +88,7 @@ class MergingTest {
     HOLDERS.forEach(member -> cluster.host(member).edit(member, "of " + member));
     awaitThat(
         "all are live", () -> cluster.host("a").live().size() == 4 && cluster.isEqual(HOLDERS));
-    assertThat(HOLDERS).allMatch(member -> cluster.host(member).aside.isEmpty());
+    assertThat(HOLDERS).allMatch(member -> cluster.host(member).conflictCopies.isEmpty());
   }
 
   @Test
@@ -97,7 +97,7 @@ class MergingTest {
     conflictOnB();
     awaitThat(
         "b is ready", () -> Readiness.READY.equals(cluster.sets("b").readiness().get("files web")));
-    assertThat(cluster.sets("b").displaced()).containsEntry(SET, 1);
+    assertThat(cluster.sets("b").conflictCopyCounts()).containsEntry(SET, 1);
 
     assertThat(cluster.sets("w").dismiss(SET))
         .succeedsWithin(PATIENCE)
@@ -139,8 +139,9 @@ class MergingTest {
     cluster.restart("b");
     cluster.awaitEqual(HOLDERS);
     awaitThat(
-        "b has no copy", () -> cluster.sets("b").started().find(SET).tree().displaced().isEmpty());
-    assertThat(cluster.host("b").aside).containsExactly(Map.of("index", "step 1"));
+        "b has no copy",
+        () -> cluster.sets("b").requireStarted().find(SET).tree().displacedEdits().isEmpty());
+    assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("index", "step 1"));
   }
 
   @Test
@@ -152,7 +153,7 @@ class MergingTest {
     awaitDisplaced("on a, the edit of index", "rolled back");
     awaitDisplaced("on b, the edit of index", "rolled back");
     assertThat(cluster.host("b").live()).isEqualTo(Map.of("index", "first", "draft", "pending"));
-    assertThat(cluster.host("c").aside).isEmpty();
+    assertThat(cluster.host("c").conflictCopies).isEmpty();
   }
 
   @Test

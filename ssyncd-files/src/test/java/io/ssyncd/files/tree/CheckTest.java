@@ -9,7 +9,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.ScanDepth;
-import io.ssyncd.files.Withheld;
+import io.ssyncd.files.WithheldPath;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -47,23 +47,23 @@ class CheckTest {
   }
 
   @Test
-  void whatItWritesIntoANewDirectoryDoesNotGoLive() throws Exception {
+  void filesWrittenByCheckIntoNewDirectoryDoNotGoLive() throws Exception {
     Manifest next = one.write("new/a", "1").write("new/deep/b", "1").write("more/c", "1").collect();
     check("cd \"$1\"; echo 1 >new/deep/cache; echo 22 >more/c; chmod 777 more");
-    two.take(7, next, one);
+    two.applyVersion(7, next, one);
     assertThat(ManifestCodec.digest(two.tree().scan(ScanDepth.ALL_FILES)))
         .isEqualTo(ManifestCodec.digest(next));
   }
 
   @Test
-  void itSeesTheVersionAtItsRealPath_andWhatThisHostHasAlone() throws Exception {
+  void checkSeesStagedVersionAtLivePathWithExcludedLocalFiles() throws Exception {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
-    two.take(7, one.collect(), one);
+    two.applyVersion(7, one.collect(), one);
     two.write("local", "mine").write("certs/x.sock", "mine");
     check(
         "set -e; cd \"$1\"; grep -q new a.cfg; grep -q same b.cfg; test ! -e gone;"
             + " grep -q mine local; grep -q mine certs/x.sock");
-    two.open(Steps.UNHEARD);
+    two.open(DiskWriteObserver.NONE);
     Files.delete(one.etc.resolve("gone"));
     Manifest next = one.write("a.cfg", "new").collect();
     two.fetch(next, one);
@@ -80,12 +80,12 @@ class CheckTest {
 
   /** Its author may have gone on: the service must not be the first to see that. */
   @Test
-  void whatWasEditedSinceIsCheckedBeforeTheServiceReadsIt() throws Exception {
+  void checksUnpublishedEditsBeforeReload() throws Exception {
     check("! grep -q bad \"$1\"/a.cfg");
     two.reload.addAll(List.of("/bin/sh", "-c", "echo read >> " + dir.resolve("reloads")));
     two.write("a.cfg", "new");
     Manifest next = two.collect();
-    two.tree().acknowledge(8, next);
+    two.tree().markPublished(8, next);
     two.write("a.cfg", "bad");
     assertThatThrownBy(() -> two.tree().reload())
         .isInstanceOf(IOException.class)
@@ -98,33 +98,34 @@ class CheckTest {
 
   /** A refusal would take a good version back from all members. */
   @Test
-  void aReloadWaitsForAFileThatSomebodyWrites() throws Exception {
+  void reloadWaitsForFileOpenForWriting() throws Exception {
     check("true");
-    two.tree().acknowledge(8, two.write("a.cfg", "new").collect());
+    two.tree().markPublished(8, two.write("a.cfg", "new").collect());
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
       assertThatThrownBy(() -> two.tree().reload())
           .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
           .hasMessageContaining(
-              Withheld.describe(List.of(new Withheld("next.pem", Withheld.Cause.OPEN))));
+              WithheldPath.describe(
+                  List.of(new WithheldPath("next.pem", WithheldPath.Cause.OPEN))));
     }
     two.tree().reload();
   }
 
   /** Else the members differ, or it makes an edit for each edit, for ever. */
   @Test
-  void whatItWritesGoesNowhere() throws Exception {
-    two.take(7, one.write("a.cfg", "old").write("b.cfg", "same").collect(), one);
+  void discardsFilesWrittenByCheck() throws Exception {
+    two.applyVersion(7, one.write("a.cfg", "old").write("b.cfg", "same").collect(), one);
     check("cd \"$1\"; echo checked | tee -a a.cfg b.cfg > log");
-    two.open(Steps.UNHEARD);
+    two.open(DiskWriteObserver.NONE);
     Manifest next = one.write("a.cfg", "new").collect();
-    two.take(8, next, one);
+    two.applyVersion(8, next, one);
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg");
     assertThat(two.read("a.cfg")).isEqualTo("new");
 
     Manifest edited = two.write("a.cfg", "edited").collect();
     two.tree().stage(9, edited);
-    two.tree().acknowledge(9, edited);
+    two.tree().markPublished(9, edited);
     assertThat(ManifestCodec.digest(two.tree().scan(ScanDepth.ALL_FILES)))
         .isEqualTo(ManifestCodec.digest(edited));
     assertThat(two.read("a.cfg")).isEqualTo("edited");
@@ -143,7 +144,7 @@ class CheckTest {
   }
 
   @Test
-  void aReloadThatFailsIsTold() throws Exception {
+  void reportsOutputOfFailedReload() throws Exception {
     two.reload.addAll(List.of("/bin/sh", "-c", "echo no such service; exit 5"));
     assertThatThrownBy(() -> two.tree().reload())
         .isInstanceOf(RefusedException.class)
@@ -151,11 +152,11 @@ class CheckTest {
   }
 
   @Test
-  void aVersionThatItRefusesLeavesNothing() throws Exception {
+  void versionRefusedByCheckLeavesNoStagedFiles() throws Exception {
     one.write("a.cfg", "good");
-    two.take(7, one.collect(), one);
+    two.applyVersion(7, one.collect(), one);
     check("echo \"line 3: $(cat \"$1/a.cfg\")\"; exit 4");
-    two.open(Steps.UNHEARD);
+    two.open(DiskWriteObserver.NONE);
     Manifest next = one.write("a.cfg", "wrong").collect();
     two.fetch(next, one);
 

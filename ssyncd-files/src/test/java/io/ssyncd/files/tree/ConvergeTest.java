@@ -26,22 +26,22 @@ import org.junit.jupiter.api.io.TempDir;
 /** Random changes, faster than anybody looks: what the watch makes of them is the same tree. */
 class ConvergeTest {
   /** Less than until a scan is due that nothing asked for. */
-  private static final Duration PATIENCE = Duration.ofSeconds(50);
+  private static final Duration TIMEOUT = Duration.ofSeconds(50);
 
   @TempDir Path dir;
 
   @Test
-  void aTreeThatChangesALittle() throws Exception {
-    follow(200);
+  void convergesAfterFewRandomChanges() throws Exception {
+    assertConvergesAfter(200);
   }
 
   @Test
   @Tag("long")
-  void aTreeThatChangesMoreThanTheKernelRemembers() throws Exception {
-    follow(20_000);
+  void convergesAfterEnoughChangesToOverflowInotify() throws Exception {
+    assertConvergesAfter(20_000);
   }
 
-  private void follow(int changes) throws Exception {
+  private void assertConvergesAfter(int changes) throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     String how = "-Dssyncd.seed=" + seed;
     try (TestHost one = new TestHost(dir.resolve("one"));
@@ -51,8 +51,8 @@ class ConvergeTest {
       long version = 0;
       long began = System.nanoTime();
       while (!writer.isDone() || !digest(one).equals(digest(two))) {
-        assertThat(System.nanoTime() - began).as(how).isLessThan(PATIENCE.toNanos());
-        if (one.tree().isDue()) {
+        assertThat(System.nanoTime() - began).as(how).isLessThan(TIMEOUT.toNanos());
+        if (one.tree().isScanDue()) {
           version = publish(one, two, version + 1);
         }
         LockSupport.parkNanos(1_000_000);
@@ -63,15 +63,16 @@ class ConvergeTest {
 
   /** Of what is there, whatever its watch knows. */
   private static Hash digest(TestHost host) throws Exception {
-    Excludes excludes = new Excludes(host.set().exclude());
-    TreeReader reader = new TreeReader(host.etc, host.etc, excludes, new Pace());
-    return ManifestCodec.digest(reader.read(ScanDepth.ALL_FILES, Set.of()).manifest());
+    FileSetExcludeRules excludes = new FileSetExcludeRules(host.set().exclude());
+    FileSetScanner reader =
+        new FileSetScanner(host.etc, host.etc, excludes, new BackgroundThrottle());
+    return ManifestCodec.digest(reader.scan(ScanDepth.ALL_FILES, Set.of()).manifest());
   }
 
   private static long publish(TestHost one, TestHost two, long version) throws Exception {
     try {
       Manifest next = one.tree().collect(Manifest.EMPTY, true);
-      two.take(version, next, one);
+      two.applyVersion(version, next, one);
       return version;
     } catch (RefusedException e) {
       assertThat(e.reason()).isEqualTo(RefusedException.Reason.BUSY);

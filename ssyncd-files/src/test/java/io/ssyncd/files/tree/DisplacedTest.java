@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.Displaced;
-import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
@@ -41,7 +41,7 @@ class DisplacedTest {
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
     first = one.write("a", "1").write("b", "1").write("c", "1").collect();
-    two.take(7, first, one);
+    two.applyVersion(7, first, one);
   }
 
   @AfterEach
@@ -53,7 +53,7 @@ class DisplacedTest {
   /** Returns the reported copies as "path cause content". */
   private List<String> copies() throws IOException {
     List<String> all = new ArrayList<>();
-    for (Displaced each : two.tree().displaced()) {
+    for (DisplacedEdit each : two.tree().displacedEdits()) {
       all.add(
           each.path()
               + " "
@@ -66,21 +66,21 @@ class DisplacedTest {
 
   private void conflict(long version, String local) throws Exception {
     two.write("a", local);
-    two.take(version, one.write("a", "version " + version).collect(), one);
+    two.applyVersion(version, one.write("a", "version " + version).collect(), one);
   }
 
   @Test
   void aConflictIsReportedAcrossRestartsUntilItIsDismissed() throws Exception {
     two.write("b", "unrelated");
     conflict(8, "mine");
-    two.open(Steps.UNHEARD);
+    two.open(DiskWriteObserver.NONE);
     assertThat(copies()).containsExactly("a CONFLICT mine");
     assertThat(two.read("b")).isEqualTo("unrelated");
 
     two.tree().dismiss();
-    two.open(Steps.UNHEARD);
+    two.open(DiskWriteObserver.NONE);
     assertThat(copies()).isEmpty();
-    assertThat(two.aside(8, "a")).isEqualTo("mine");
+    assertThat(two.readConflictCopy(8, "a")).isEqualTo("mine");
   }
 
   @Test
@@ -93,14 +93,14 @@ class DisplacedTest {
 
     assertThat(two.tree().releaseCopiesIn(10, withIt)).isTrue();
     assertThat(copies()).isEmpty();
-    assertThat(two.tree().aside()).isEmpty();
+    assertThat(two.tree().conflictDirectories()).isEmpty();
   }
 
   @Test
   void aCopyThatIsStillOpenIsNotReleased() throws Exception {
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
-      two.take(8, one.write("a", "2").collect(), one);
+      two.applyVersion(8, one.write("a", "2").collect(), one);
       assertThat(two.tree().releaseCopiesIn(7, first)).isFalse();
       writer.write('!');
     }
@@ -133,7 +133,7 @@ class DisplacedTest {
             throw new UncheckedIOException(e);
           }
         });
-    two.take(8, next, one);
+    two.applyVersion(8, next, one);
     assertThat(copies()).containsExactly(path + " BEING_WRITTEN late");
     assertThat(two.names()).containsExactly("a", "c", "new");
   }
@@ -146,7 +146,7 @@ class DisplacedTest {
     assertThat(copies()).hasSize(5);
     two.tree().dismiss();
     conflict(13, "last");
-    assertThat(two.tree().aside()).hasSize(1 + two.set().keep());
+    assertThat(two.tree().conflictDirectories()).hasSize(1 + two.set().keep());
   }
 
   @Test
@@ -154,9 +154,9 @@ class DisplacedTest {
     conflict(8, "mine");
     try (RandomAccessFile copy =
         new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
-      copy.setLength(Aside.MAX_BYTES);
+      copy.setLength(ConflictCopies.MAX_BYTES);
     }
-    two.take(9, one.write("b", "2").collect(), one);
+    two.applyVersion(9, one.write("b", "2").collect(), one);
     assertThatThrownBy(() -> conflict(10, "again"))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("files dismiss");
@@ -169,13 +169,13 @@ class DisplacedTest {
   @Test
   void copiesOfAnEarlierReleaseAreNotReported() throws Exception {
     two.write(".ssyncd/aside/5/a", "old");
-    assertThat(two.open(Steps.UNHEARD).displaced()).isEmpty();
-    assertThat(two.tree().aside()).hasSize(1);
+    assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
+    assertThat(two.tree().conflictDirectories()).hasSize(1);
   }
 
   @Test
   void aRollBackPreservesTheAuthorsFilesAndLeavesOtherEdits() throws Exception {
-    two.tree().acknowledge(8, two.write("a", "bad").write("new", "bad").collect());
+    two.tree().markPublished(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
     two.tree().stage(7, first);
     two.tree().switchTo(7, first, Cause.ROLLED_BACK, true);
@@ -185,10 +185,10 @@ class DisplacedTest {
   }
 
   @Test
-  void aPlaybookStepThatNeverSettledHereIsNoConflict() throws Exception {
-    two.write("a", "step 1").tree().observe();
+  void intermediateLocalEditArrivingAsVersionIsNoConflict() throws Exception {
+    two.write("a", "step 1").tree().recordEditHistory();
     two.write("a", "step 2");
-    two.take(8, one.write("a", "step 1").collect(), one);
+    two.applyVersion(8, one.write("a", "step 1").collect(), one);
     assertThat(two.read("a")).isEqualTo("step 2");
     assertThat(copies()).isEmpty();
   }
@@ -197,21 +197,21 @@ class DisplacedTest {
   void contentAndModeOfOneFileMerge() throws Exception {
     Files.setAttribute(two.write("b", "mine").etc.resolve("a"), "unix:mode", 0600);
     Files.setAttribute(one.write("a", "2").etc.resolve("b"), "unix:mode", 0640);
-    two.take(8, one.collect(), one);
+    two.applyVersion(8, one.collect(), one);
     assertThat(two.read("a") + " " + two.read("b")).isEqualTo("2 mine");
-    assertThat(Stat.of(two.etc.resolve("a")).permissions()).isEqualTo(0600);
-    assertThat(Stat.of(two.etc.resolve("b")).permissions()).isEqualTo(0640);
+    assertThat(FileStat.of(two.etc.resolve("a")).permissions()).isEqualTo(0600);
+    assertThat(FileStat.of(two.etc.resolve("b")).permissions()).isEqualTo(0640);
   }
 
   @Test
-  void whatTwoMembersCreateGetsTheNarrowerMode() throws Exception {
+  void pathCreatedOnTwoMembersGetsTheNarrowerMode() throws Exception {
     Files.setAttribute(two.write("keys/mine", "1").etc.resolve("keys"), "unix:mode", 0700);
     Files.setAttribute(one.write("keys/theirs", "1").etc.resolve("keys"), "unix:mode", 0755);
     Files.setAttribute(two.write("same", "1").etc.resolve("same"), "unix:mode", 0604);
     Files.setAttribute(one.write("same", "1").etc.resolve("same"), "unix:mode", 0640);
-    two.take(8, one.collect(), one);
-    assertThat(Stat.of(two.etc.resolve("keys")).permissions()).isEqualTo(0700);
-    assertThat(Stat.of(two.etc.resolve("same")).permissions()).isEqualTo(0600);
+    two.applyVersion(8, one.collect(), one);
+    assertThat(FileStat.of(two.etc.resolve("keys")).permissions()).isEqualTo(0700);
+    assertThat(FileStat.of(two.etc.resolve("same")).permissions()).isEqualTo(0600);
     assertThat(two.etc.resolve("keys/theirs")).exists();
     assertThat(copies()).isEmpty();
   }
@@ -225,7 +225,7 @@ class DisplacedTest {
     Manifest next = one.write("d", "1").collect();
     failAt("rename b", next);
 
-    two.open(Steps.UNHEARD).scan(ScanDepth.ALL_FILES);
+    two.open(DiskWriteObserver.NONE).scan(ScanDepth.ALL_FILES);
     assertThat(two.names()).containsExactly("a", "b", "c", "d");
     assertThat(copies())
         .containsExactly("a EMPTIED deleted", "b EMPTIED deleted", "c EMPTIED foreign");
@@ -234,7 +234,7 @@ class DisplacedTest {
   @Test
   void filesOfAnUnfinishedSwitchDoNotBecomeEdits() throws Exception {
     failAt("rename b", one.write("a", "2").write("b", "2").collect());
-    two.open(Steps.UNHEARD).switchTo(7, first);
+    two.open(DiskWriteObserver.NONE).switchTo(7, first);
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(copies()).isEmpty();
   }
@@ -246,7 +246,7 @@ class DisplacedTest {
             throw new IllegalStateException("crash");
           }
         });
-    assertThatThrownBy(() -> two.take(8, next, one)).hasMessage("crash");
+    assertThatThrownBy(() -> two.applyVersion(8, next, one)).hasMessage("crash");
   }
 
   @Test
@@ -255,7 +255,7 @@ class DisplacedTest {
     two.link("d", outside.toString()).tree().switchTo(7, first, Cause.LAST_KNOWN, false);
     two.write("d/x", "mine").tree().switchTo(7, first, Cause.LAST_KNOWN, false);
     assertThat(outside).isEmptyDirectory();
-    assertThat(two.aside(7, "d~/x")).isEqualTo("mine");
+    assertThat(two.readConflictCopy(7, "d~/x")).isEqualTo("mine");
   }
 
   /** The check passes as long as only one of the files a and b differs from version 7. */
@@ -274,8 +274,8 @@ class DisplacedTest {
   @Test
   void theCombinationOfAVersionAndLocalEditsIsCheckedBeforeTheReload() throws Exception {
     configureCheckAndReload();
-    two.open(Steps.UNHEARD);
-    two.write("b", "2").take(8, one.write("a", "2").collect(), one);
+    two.open(DiskWriteObserver.NONE);
+    two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);
     assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
@@ -294,12 +294,12 @@ class DisplacedTest {
     AtomicInteger checks = new AtomicInteger();
     two.write("a", "2").open(afterEachCheck("c", () -> "check " + checks.incrementAndGet()));
     two.tree().reload();
-    assertThat(checks.get()).isBetween(2, DiskTree.MAX_CHECKS);
+    assertThat(checks.get()).isBetween(2, DiskFileSetTree.MAX_CHECKS);
     assertThat(dir.resolve("reloaded")).exists();
   }
 
   /** The staged tree of a check has the number 0, and is deleted when the check has passed. */
-  private Steps afterEachCheck(String path, Supplier<String> text) {
+  private DiskWriteObserver afterEachCheck(String path, Supplier<String> text) {
     return what -> {
       try {
         if (what.equals("delete 0")) {
@@ -312,13 +312,13 @@ class DisplacedTest {
   }
 
   @Test
-  void linksThatNoVersionCanHoldAreRecordedWithOneWrite() throws Exception {
+  void recordsDisplacedUnsafeSymlinksWithOneWrite() throws Exception {
     for (int link = 0; link < 20; link++) {
       two.link("link-" + link, "/outside");
     }
     List<String> steps = new ArrayList<>();
     two.open(steps::add).switchTo(7, first, Cause.LAST_KNOWN, false);
-    assertThat(two.tree().displaced()).hasSize(20);
+    assertThat(two.tree().displacedEdits()).hasSize(20);
     assertThat(steps).containsOnlyOnce("write displaced");
   }
 }

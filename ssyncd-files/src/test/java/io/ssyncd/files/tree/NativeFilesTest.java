@@ -16,7 +16,7 @@ class NativeFilesTest {
   @TempDir Path dir;
 
   @Test
-  void aWriterShowsUntilItCloses_andReadersDoNot() throws Exception {
+  void detectsWriterUntilItClosesTheFile() throws Exception {
     Path file = Files.createFile(dir.resolve("a"));
     assertThat(NativeFiles.isBeingWritten(file)).isFalse();
     try (OutputStream writer = Files.newOutputStream(file, StandardOpenOption.APPEND)) {
@@ -29,7 +29,7 @@ class NativeFilesTest {
 
   /** The signal that tells the holder of a lease would end this process. */
   @Test
-  void writersAreNotRefusedWhileItIsAsked_norIsThisProcessEnded() throws Exception {
+  void leaseProbeNeitherFailsWritersNorKillsProcess() throws Exception {
     Path file = Files.createFile(dir.resolve("a"));
     CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> write(file));
     int asked = 0;

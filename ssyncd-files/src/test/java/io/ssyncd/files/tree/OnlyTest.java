@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeRules;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
 import java.util.List;
@@ -42,11 +42,11 @@ class OnlyTest {
     two.write("b.cfg", "1").write("other/a.cfg", "1").link("out", "/etc/passwd");
     try (RandomAccessFile large =
         new RandomAccessFile(two.etc.resolve("other/large").toFile(), "rw")) {
-      large.setLength(TreeRules.MOST_BYTES + 1);
+      large.setLength(TreeRules.MAX_TOTAL_BYTES + 1);
 
       assertThat(two.collect().byPath())
           .containsOnlyKeys("a.cfg", "x.map", "certs", "certs/deep", "certs/deep/k");
-      assertThat(two.tree().omitted()).isEmpty();
+      assertThat(two.tree().omittedPaths()).isEmpty();
     }
   }
 
@@ -57,28 +57,29 @@ class OnlyTest {
     one.write("a.cfg", "1").write("b.cfg", "theirs").write("c.cfg", "same").write("other", "file");
     Manifest whole = one.write("new", "theirs").collect();
 
-    two.take(7, whole, one);
+    two.applyVersion(7, whole, one);
     Manifest selected = two.tree().collect(whole, false);
-    two.take(8, selected, two);
+    two.applyVersion(8, selected, two);
 
     assertThat(selected.byPath()).containsOnlyKeys("a.cfg");
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "c.cfg", "other");
     assertThat(two.read("b.cfg")).isEqualTo("mine");
     assertThat(two.read("other/x")).isEqualTo("mine");
-    assertThat(two.tree().aside()).isEmpty();
+    assertThat(two.tree().conflictDirectories()).isEmpty();
   }
 
   @Test
   void theCheckSeesUnselectedFiles() throws Exception {
-    assumeTrue(Command.run(List.of("unshare", "--mount", "true")).exit() == 0, "root mounts");
+    assumeTrue(
+        ExternalCommand.run(List.of("unshare", "--mount", "true")).exit() == 0, "root mounts");
     two.check.addAll(
         List.of("/bin/sh", "-c", "cmp \"$0/a.cfg\" \"$0/other/x\"", two.etc.toString()));
     two.write("other/x", "good");
 
-    two.take(7, one.write("a.cfg", "good").collect(), one);
+    two.applyVersion(7, one.write("a.cfg", "good").collect(), one);
     Manifest bad = one.write("a.cfg", "poor").collect();
 
-    assertThatThrownBy(() -> two.take(8, bad, one)).hasMessageContaining("differ");
+    assertThatThrownBy(() -> two.applyVersion(8, bad, one)).hasMessageContaining("differ");
     assertThat(two.read("a.cfg")).isEqualTo("good");
     assertThat(two.read("other/x")).isEqualTo("good");
   }

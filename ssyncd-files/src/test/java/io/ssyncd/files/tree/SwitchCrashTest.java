@@ -3,8 +3,8 @@ package io.ssyncd.files.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.files.Displaced;
-import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.ScanDepth;
@@ -26,7 +26,7 @@ class SwitchCrashTest {
     private static final long serialVersionUID = 1;
   }
 
-  private Steps killedAt(int step) {
+  private DiskWriteObserver killedAt(int step) {
     int[] left = {step};
     return what -> {
       last = what;
@@ -37,17 +37,17 @@ class SwitchCrashTest {
   }
 
   @Test
-  void aSwitchThatIsCutOffIsBroughtToItsEnd() throws Exception {
+  void completesSwitchAfterCrashAtSelectedSteps() throws Exception {
     for (int step : new int[] {3, 12, 20}) {
-      goKilledAt(step);
+      crashAtStepAndVerifyRecovery(step);
     }
   }
 
   @Test
   @Tag("long")
-  void aSwitchThatIsCutOffAnywhereIsBroughtToItsEnd() throws Exception {
+  void completesSwitchAfterCrashAtEveryStep() throws Exception {
     int step = 0;
-    while (goKilledAt(step)) {
+    while (crashAtStepAndVerifyRecovery(step)) {
       step++;
     }
     assertThat(step).isGreaterThan(20);
@@ -55,12 +55,12 @@ class SwitchCrashTest {
 
   /** Else half of it would be published as an edit. */
   @Test
-  void aWayBackToTheVersionThatIsLiveIsBroughtToItsEndToo() throws Exception {
+  void completesRestoreOfLiveVersionAfterCrash() throws Exception {
     try (TestHost one = new TestHost(dir)) {
       Manifest first = one.write("a", "1").write("b", "1").collect();
-      one.tree().acknowledge(7, first);
+      one.tree().markPublished(7, first);
       one.write("a", "wrong").write("b", "wrong");
-      DiskTree tree =
+      DiskFileSetTree tree =
           one.open(
               what -> {
                 if (what.equals("rename b")) {
@@ -71,20 +71,20 @@ class SwitchCrashTest {
       assertThatThrownBy(() -> tree.switchTo(7, first, Cause.LAST_KNOWN, false))
           .isInstanceOf(Killed.class);
 
-      Manifest found = one.open(Steps.UNHEARD).scan(ScanDepth.ALL_FILES);
+      Manifest found = one.open(DiskWriteObserver.NONE).scan(ScanDepth.ALL_FILES);
 
       assertThat(ManifestCodec.digest(found)).isEqualTo(ManifestCodec.digest(first));
     }
   }
 
   /** Whether there was such a step. */
-  private boolean goKilledAt(int step) throws Exception {
+  private boolean crashAtStepAndVerifyRecovery(int step) throws Exception {
     try (TestHost one = new TestHost(dir.resolve(step + "/one"));
         TestHost two = new TestHost(dir.resolve(step + "/two"))) {
       one.write("a", "1").write("b", "1").write("gone", "1").write("dir/x", "1").write("file", "1");
       one.link("link", "a").write("unwanted", "1").write("c", "1").write("d", "1");
       Manifest first = one.collect();
-      two.take(7, first, one);
+      two.applyVersion(7, first, one);
       two.write("a", "edited").write("gone", "edited").write("dir/mine", "new");
       two.write("own/file", "new");
       Files.delete(two.etc.resolve("unwanted"));
@@ -98,7 +98,7 @@ class SwitchCrashTest {
       two.fetch(next, one);
 
       boolean killed = false;
-      DiskTree tree = two.open(killedAt(step));
+      DiskFileSetTree tree = two.open(killedAt(step));
       try {
         tree.stage(8, next);
         assertThat(tree.switchTo(8, next)).isTrue();
@@ -107,26 +107,26 @@ class SwitchCrashTest {
       }
 
       String where = "killed before: " + last;
-      tree = two.open(Steps.UNHEARD);
+      tree = two.open(DiskWriteObserver.NONE);
       Manifest found = tree.scan(ScanDepth.ALL_FILES);
-      if (tree.live() == 7) { // it had not begun
+      if (tree.liveVersion() == 7) { // it had not begun
         assertThat(two.read("a")).as(where).isEqualTo("edited");
         tree.stage(8, next);
         assertThat(tree.switchTo(8, next)).as(where).isTrue();
         found = tree.scan(ScanDepth.ALL_FILES);
       }
-      assertThat(tree.live()).as(where).isEqualTo(8);
+      assertThat(tree.liveVersion()).as(where).isEqualTo(8);
       one.write("gone", "edited").write("own/file", "new");
       Files.delete(one.etc.resolve("unwanted"));
       assertThat(ManifestCodec.digest(found))
           .as(where)
           .isEqualTo(ManifestCodec.digest(one.collect()));
-      assertThat(tree.displaced())
+      assertThat(tree.displacedEdits())
           .as(where)
-          .extracting(Displaced::path)
+          .extracting(DisplacedEdit::path)
           .containsExactlyInAnyOrder("a", "dir/mine", "gone");
-      assertThat(two.aside(8, "a")).as(where).isEqualTo("edited");
-      assertThat(two.aside(8, "dir/mine")).as(where).isEqualTo("new");
+      assertThat(two.readConflictCopy(8, "a")).as(where).isEqualTo("edited");
+      assertThat(two.readConflictCopy(8, "dir/mine")).as(where).isEqualTo("new");
       assertThat(two.etc.resolve(".ssyncd/journal")).as(where).doesNotExist();
       return killed;
     }

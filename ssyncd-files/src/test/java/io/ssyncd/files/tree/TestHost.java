@@ -15,16 +15,16 @@ import java.util.List;
 /** A host with one set, {@code etc}, in a directory of a test. */
 final class TestHost implements AutoCloseable {
   final Path etc;
-  final DiskBlobs blobs;
+  final DiskBlobStore blobs;
   final List<String> check = new ArrayList<>();
   final List<String> reload = new ArrayList<>();
   final List<String> only = new ArrayList<>();
   Duration settle = Duration.ofMillis(50);
-  private DiskTree tree;
+  private DiskFileSetTree tree;
 
   TestHost(Path dir) throws IOException {
     this.etc = Files.createDirectories(dir.resolve("etc"));
-    this.blobs = new DiskBlobs(dir.resolve("data/blobs"), 0);
+    this.blobs = new DiskBlobStore(dir.resolve("data/blobs"), 0);
   }
 
   FileSet set() {
@@ -32,17 +32,17 @@ final class TestHost implements AutoCloseable {
         "etc", etc, List.of(), check, reload, true, List.of("*.sock", "local"), settle, 3, only);
   }
 
-  DiskTree tree() {
+  DiskFileSetTree tree() {
     if (tree == null) {
-      tree = new DiskTree(set(), blobs);
+      tree = new DiskFileSetTree(set(), blobs);
     }
     return tree;
   }
 
   /** As after a restart, or with what the test has set. */
-  DiskTree open(Steps steps) {
+  DiskFileSetTree open(DiskWriteObserver steps) {
     close();
-    tree = new DiskTree(set(), blobs, steps, System::nanoTime);
+    tree = new DiskFileSetTree(set(), blobs, steps, System::nanoTime);
     return tree;
   }
 
@@ -75,21 +75,21 @@ final class TestHost implements AutoCloseable {
   }
 
   void fetch(Manifest next, TestHost from) throws IOException {
-    for (Hash hash : blobs.missing(next.contents())) {
+    for (Hash hash : blobs.findMissing(next.contentHashes())) {
       byte[] all = from.blobs.read(hash, 0, Integer.MAX_VALUE);
       blobs.put(hash, new ByteArrayInputStream(all));
     }
   }
 
   /** Goes the whole way of a version; says whether edits were put aside. */
-  boolean take(long version, Manifest next, TestHost from) throws Exception {
+  boolean applyVersion(long version, Manifest next, TestHost from) throws Exception {
     fetch(next, from);
     tree().stage(version, next);
     return tree().switchTo(version, next);
   }
 
   /** What was put aside under a version, by its path. */
-  String aside(long version, String path) throws IOException {
+  String readConflictCopy(long version, String path) throws IOException {
     return Files.readString(etc.resolve(".ssyncd/aside").resolve(version + "/" + path));
   }
 

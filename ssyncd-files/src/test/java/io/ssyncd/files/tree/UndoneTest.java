@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.Displaced;
-import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
@@ -40,7 +40,7 @@ class UndoneTest {
     chmod(one, "a", 0644);
     chmod(one, "d", 0777);
     first = one.collect();
-    two.take(7, first, one);
+    two.applyVersion(7, first, one);
   }
 
   @AfterEach
@@ -60,7 +60,7 @@ class UndoneTest {
   /** Returns the reports as "path cause", followed by the content or the undone state. */
   private List<String> reports() throws IOException {
     List<String> all = new ArrayList<>();
-    for (Displaced each : two.tree().displaced()) {
+    for (DisplacedEdit each : two.tree().displacedEdits()) {
       String what = each.hasCopy() ? two.read(each.copy()) : each.undone().split(" and ", -1)[0];
       all.add(each.path() + " " + each.cause() + " " + what);
     }
@@ -78,12 +78,12 @@ class UndoneTest {
     chmod(two, "a", 0600);
     StagedTree.deleteAll(two.etc.resolve("d"));
     Manifest edited = two.collect();
-    two.tree().acknowledge(8, edited);
+    two.tree().markPublished(8, edited);
     rollBack(8, edited);
-    two.open(Steps.UNHEARD).releaseCopiesIn(9, first);
+    two.open(DiskWriteObserver.NONE).releaseCopiesIn(9, first);
     assertThat(reports()).containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
 
-    two.take(10, edited, two);
+    two.applyVersion(10, edited, two);
     assertThat(two.tree().releaseCopiesIn(10, edited)).isTrue();
     assertThat(reports()).isEmpty();
   }
@@ -96,9 +96,10 @@ class UndoneTest {
     Files.setAttribute(two.etc.resolve("c"), "unix:uid", 54321);
     two.tree().switchTo(7, first, Cause.CHECK_FAILED, false);
     assertThat(reports()).hasSize(3).contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
-    assertThat(two.tree().displaced()).anyMatch(each -> each.undone().contains("owner 54321:"));
+    assertThat(two.tree().displacedEdits())
+        .anyMatch(each -> each.undone().contains("owner 54321:"));
     two.tree().dismiss();
-    assertThat(two.open(Steps.UNHEARD).displaced()).isEmpty();
+    assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
   }
 
   @Test
@@ -106,7 +107,7 @@ class UndoneTest {
     Files.delete(one.write("a", "theirs").etc.resolve("b"));
     Files.delete(two.write("b", "mine").etc.resolve("a"));
     Manifest next = one.collect();
-    two.take(8, next, one);
+    two.applyVersion(8, next, one);
     two.tree().releaseCopiesIn(8, next);
     assertThat(reports()).containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
   }
@@ -115,7 +116,7 @@ class UndoneTest {
   void aModeThatLosesAgainstAnotherIsReported() throws Exception {
     chmod(one, "a", 0640);
     chmod(two, "a", 0755);
-    two.take(8, one.collect(), one);
+    two.applyVersion(8, one.collect(), one);
     assertThat(reports()).containsExactly("a CONFLICT mode 0755");
   }
 
@@ -124,13 +125,13 @@ class UndoneTest {
     Files.delete(one.etc.resolve("a"));
     Files.delete(two.etc.resolve("a"));
     two.tree().read();
-    two.write("a", "again").take(8, one.collect(), one);
+    two.write("a", "again").applyVersion(8, one.collect(), one);
     assertThat(two.read("a")).isEqualTo("again");
     assertThat(reports()).isEmpty();
   }
 
   @Test
-  void deletedFilesThatAnOperatorAsksForAreNotReported() throws Exception {
+  void doesNotReportDeletionsUndoneByOperatorRestore() throws Exception {
     Files.delete(two.etc.resolve("a"));
     two.tree().switchTo(7, first, Cause.LAST_KNOWN, false);
     assertThat(reports()).isEmpty();
@@ -139,14 +140,14 @@ class UndoneTest {
   @Test
   void aDeletionAfterTheProposalOfAFirstVersionIsReported() throws Exception {
     Files.delete(one.etc.resolve("a"));
-    one.open(Steps.UNHEARD).switchTo(7, first, Cause.CONFLICT, true);
-    assertThat(one.tree().displaced()).extracting(Displaced::path).containsExactly("a");
+    one.open(DiskWriteObserver.NONE).switchTo(7, first, Cause.CONFLICT, true);
+    assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
   }
 
   @Test
   void theAuthorPreservesRolledBackContentThatItHasReplacedSince() throws Exception {
     Manifest edited = two.write("a", "shared").write("b", "kept").collect();
-    two.tree().acknowledge(8, edited);
+    two.tree().markPublished(8, edited);
     two.write("a", "later");
     rollBack(8, edited);
     two.tree().preserveRolledBack(8, edited, first);
@@ -173,8 +174,8 @@ class UndoneTest {
             throw new UncheckedIOException(e);
           }
         });
-    assertThatThrownBy(() -> two.take(8, next, one)).hasMessage("crash");
-    assertThat(two.open(Steps.UNHEARD).resume()).isEqualTo(8);
+    assertThatThrownBy(() -> two.applyVersion(8, next, one)).hasMessage("crash");
+    assertThat(two.open(DiskWriteObserver.NONE).resumeInterruptedSwitch()).isEqualTo(8);
     assertThat(reports())
         .isEqualTo(text == null ? List.of() : List.of(path + " BEING_WRITTEN late"));
   }
@@ -190,7 +191,7 @@ class UndoneTest {
           }
         });
 
-    two.take(8, next, one);
+    two.applyVersion(8, next, one);
 
     assertThat(two.read("a")).isEqualTo("2");
     assertThat(two.etc.resolve("d")).doesNotExist();
@@ -209,7 +210,7 @@ class UndoneTest {
             throw new UncheckedIOException(e);
           }
         });
-    two.take(8, one.write("a", "2").collect(), one);
+    two.applyVersion(8, one.write("a", "2").collect(), one);
     assertThat(reports()).containsExactly("a BEING_WRITTEN mode 0600");
   }
 
@@ -229,14 +230,14 @@ class UndoneTest {
     assumeRoot();
     two.check.add("/bin/true");
     two.reload.addAll(List.of("/usr/bin/touch", dir.resolve("reloaded").toString()));
-    two.open(Steps.UNHEARD);
+    two.open(DiskWriteObserver.NONE);
   }
 
   @Test
   void aStickyBitPreventsPublicationButNoReload() throws Exception {
     configureCheckAndReload();
     chmod(two, "d", 01777);
-    two.write("b", "pending").take(8, one.write("a", "2").collect(), one);
+    two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
     two.tree().reload();
     assertThat(dir.resolve("reloaded")).exists();
     assertThatThrownBy(two::collect)
@@ -247,29 +248,29 @@ class UndoneTest {
   /** The reload must succeed at once, or after the edits are displaced. */
   @ParameterizedTest
   @ValueSource(strings = {"link", "large", "device", "owner", "deep"})
-  void whatNoVersionCanHoldDoesNotFailTheReload(String kind) throws Exception {
+  void unpublishableFilesDoNotPreventReload(String kind) throws Exception {
     configureCheckAndReload();
     Path odd = two.etc.resolve("odd");
     switch (kind) {
       case "link" -> two.link("odd", "/outside");
       case "large" -> {
         try (RandomAccessFile file = new RandomAccessFile(odd.toFile(), "rw")) {
-          file.setLength(TreeRules.MOST_FILE_BYTES + 1);
+          file.setLength(TreeRules.MAX_FILE_BYTES + 1);
         }
       }
       case "device" ->
           assumeTrue(
               new ProcessBuilder("mknod", odd.toString(), "c", "1", "3").start().waitFor() == 0);
       case "owner" -> Files.setAttribute(two.etc.resolve("b"), "unix:uid", 54321);
-      default -> two.write("odd/".repeat(TreeRules.MOST_LEVELS + 1) + "x", "1");
+      default -> two.write("odd/".repeat(TreeRules.MAX_DEPTH + 1) + "x", "1");
     }
     Manifest next = one.write("a", "2").collect();
-    two.take(8, next, one);
+    two.applyVersion(8, next, one);
     if (!kind.equals("owner")) {
       assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
       two.tree().stage(8, next);
       two.tree().switchTo(8, next, Cause.CHECK_FAILED, false);
-      assertThat(two.tree().displaced()).singleElement().matches(Displaced::hasCopy);
+      assertThat(two.tree().displacedEdits()).singleElement().matches(DisplacedEdit::hasCopy);
     }
     two.tree().reload();
     assertThat(dir.resolve("reloaded")).exists();

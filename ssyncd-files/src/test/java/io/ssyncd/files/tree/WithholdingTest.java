@@ -10,9 +10,9 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.Withheld;
-import io.ssyncd.files.Withheld.Cause;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -36,7 +36,7 @@ class WithholdingTest {
   private final AtomicLong clock = new AtomicLong();
   private TestHost host;
   private TestHost other;
-  private DiskTree tree;
+  private DiskFileSetTree tree;
   private Manifest base;
   private int markers;
 
@@ -45,11 +45,11 @@ class WithholdingTest {
     host = new TestHost(dir.resolve("host"));
     other = new TestHost(dir.resolve("other"));
     base = other.write("shop.pem", "old").write("run/status", "0").write("a.cfg", "1").collect();
-    host.take(7, base, other);
+    host.applyVersion(7, base, other);
     host.close();
-    tree = new DiskTree(host.set(), host.blobs, Steps.UNHEARD, clock::get);
+    tree = new DiskFileSetTree(host.set(), host.blobs, DiskWriteObserver.NONE, clock::get);
     tree.scan(ScanDepth.CHANGED_FILES);
-    pass(SETTLE);
+    advanceClock(SETTLE);
     tree.scan(ScanDepth.CHANGED_FILES);
   }
 
@@ -59,7 +59,7 @@ class WithholdingTest {
     other.close();
   }
 
-  private void pass(Duration time) {
+  private void advanceClock(Duration time) {
     clock.addAndGet(time.toNanos());
   }
 
@@ -83,18 +83,18 @@ class WithholdingTest {
 
   private void settle() throws Exception {
     awaitEvents();
-    pass(SETTLE);
-    assertThat(tree.isDue()).isTrue();
+    advanceClock(SETTLE);
+    assertThat(tree.isScanDue()).isTrue();
     tree.scan(ScanDepth.CHANGED_FILES);
   }
 
   /** Lets the limit pass, with {@code change} as the last of constant changes. */
   private Manifest scanAtTheLimit(Change change) throws Exception {
     awaitEvents();
-    pass(LIMIT);
+    advanceClock(LIMIT);
     change.run();
     awaitEvents();
-    assertThat(tree.isDue()).isTrue();
+    assertThat(tree.isScanDue()).isTrue();
     awaitFileTimes();
     tree.scan(ScanDepth.CHANGED_FILES);
     assertThat(tree.isSettled()).isTrue();
@@ -118,7 +118,8 @@ class WithholdingTest {
   }
 
   private void shell(String script) throws Exception {
-    Command.run(List.of("sh", "-ec", "cd \"$0\"; " + script, host.etc.toString())).ok();
+    ExternalCommand.run(List.of("sh", "-ec", "cd \"$0\"; " + script, host.etc.toString()))
+        .assertSuccess();
   }
 
   @Test
@@ -131,12 +132,13 @@ class WithholdingTest {
 
     assertHas(next, "shop.pem", "new");
     assertHas(next, "run/status", "0");
-    assertThat(tree.withheld()).containsExactly(new Withheld("run/status", Cause.CHANGING));
+    assertThat(tree.withheldPaths())
+        .containsExactly(new WithheldPath("run/status", Cause.CHANGING));
 
-    pass(SETTLE);
-    assertThat(tree.isDue()).isTrue();
+    advanceClock(SETTLE);
+    assertThat(tree.isScanDue()).isTrue();
     assertHas(tree.scan(ScanDepth.CHANGED_FILES), "run/status", "2");
-    assertThat(tree.withheld()).isEmpty();
+    assertThat(tree.withheldPaths()).isEmpty();
   }
 
   @Test
@@ -144,22 +146,22 @@ class WithholdingTest {
     scanAtTheLimit(() -> host.write("run/status", "1"));
     host.write("shop.pem", "new");
     awaitEvents();
-    pass(SETTLE);
+    advanceClock(SETTLE);
     host.write("run/status", "2");
     awaitEvent("run/status");
 
-    assertThat(tree.isDue()).isTrue();
+    assertThat(tree.isScanDue()).isTrue();
     tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(tree.isSettled()).isTrue();
     assertHas(tree.collectScanned(base), "shop.pem", "new");
     assertHas(tree.collectScanned(base), "run/status", "0");
     assertHas(tree.collect(base, false), "run/status", "2");
-    assertThat(tree.omitted()).as("files write takes a closed file as it is").isEmpty();
+    assertThat(tree.omittedPaths()).as("files write takes a closed file as it is").isEmpty();
   }
 
   @Test
-  void aFileBetweenDeletionAndRewriteIsNoDeletion() throws Exception {
+  void doesNotPublishDeletionUntilItSettles() throws Exception {
     Manifest next = scanAtTheLimit(() -> StagedTree.deleteAll(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
@@ -179,7 +181,7 @@ class WithholdingTest {
 
       assertHas(next, "shop.pem", name);
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
-      assertThat(tree.withheld()).contains(new Withheld(name, Cause.CHANGING));
+      assertThat(tree.withheldPaths()).contains(new WithheldPath(name, Cause.CHANGING));
       shell("rm -r tmp-*");
     }
   }
@@ -190,25 +192,25 @@ class WithholdingTest {
       writer.write('h');
       host.write("shop.pem", "new");
       settle();
-      pass(SETTLE);
+      advanceClock(SETTLE);
       assertThat(tree.isSettled()).isFalse();
-      assertThat(tree.withheld()).isEmpty();
+      assertThat(tree.withheldPaths()).isEmpty();
       assertThatThrownBy(() -> tree.collect(base, false)).hasMessageContaining("a.cfg is still");
 
       Manifest next = scanAtTheLimit(() -> {});
 
       assertHas(next, "shop.pem", "new");
       assertHas(next, "a.cfg", "1");
-      assertThat(tree.withheld()).containsExactly(new Withheld("a.cfg", Cause.OPEN));
+      assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("a.cfg", Cause.OPEN));
       settle();
       assertThat(tree.isSettled()).isTrue();
       assertThat(tree.collect(base, false)).isEqualTo(next);
-      assertThat(tree.omitted()).isEqualTo(tree.withheld());
+      assertThat(tree.omittedPaths()).isEqualTo(tree.withheldPaths());
     }
-    pass(LIMIT.dividedBy(2));
-    assertThat(tree.isDue()).isTrue();
+    advanceClock(LIMIT.dividedBy(2));
+    assertThat(tree.isScanDue()).isTrue();
     assertHas(tree.scan(ScanDepth.CHANGED_FILES), "a.cfg", "h");
-    assertThat(tree.withheld()).isEmpty();
+    assertThat(tree.withheldPaths()).isEmpty();
   }
 
   @Test
@@ -216,15 +218,16 @@ class WithholdingTest {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
-    tree = new DiskTree(host.set(), host.blobs, Steps.UNHEARD, clock::get);
+    tree = new DiskFileSetTree(host.set(), host.blobs, DiskWriteObserver.NONE, clock::get);
     try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
       log.write('l');
       tree.scan(ScanDepth.CHANGED_FILES);
       assertThatThrownBy(tree::reload)
           .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
-          .hasMessageContaining(Withheld.describe(List.of(new Withheld("log", Cause.OPEN))));
+          .hasMessageContaining(
+              WithheldPath.describe(List.of(new WithheldPath("log", Cause.OPEN))));
 
-      pass(LIMIT);
+      advanceClock(LIMIT);
 
       assertThatCode(tree::reload).doesNotThrowAnyException();
       assertThat(tree.isSettled()).isFalse();
@@ -234,10 +237,10 @@ class WithholdingTest {
   @Test
   void anOpenLogBeyondTheSizeLimitIsWithheld() throws Exception {
     try (RandomAccessFile log = new RandomAccessFile(host.etc.resolve("log").toFile(), "rw")) {
-      log.setLength(TreeRules.MOST_FILE_BYTES + 1);
+      log.setLength(TreeRules.MAX_FILE_BYTES + 1);
 
       assertThat(scanAtTheLimit(() -> {})).isEqualTo(base);
-      assertThat(tree.withheld()).containsExactly(new Withheld("log", Cause.OPEN));
+      assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("log", Cause.OPEN));
     }
   }
 
@@ -250,11 +253,11 @@ class WithholdingTest {
 
     assertHas(next, "shop.pem", "new\n");
     assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
-    assertThat(tree.withheld())
+    assertThat(tree.withheldPaths())
         .containsExactlyInAnyOrder(
-            new Withheld("a\\x1Bb", Cause.NAME),
-            new Withheld("caf\\xE9.html", FileNames.notText(Cause.NAME)),
-            new Withheld("link", FileNames.notText(Cause.TARGET)));
+            new WithheldPath("a\\x1Bb", Cause.NAME),
+            new WithheldPath("caf\\xE9.html", FileNameEncoding.causeForUndecodableName(Cause.NAME)),
+            new WithheldPath("link", FileNameEncoding.causeForUndecodableName(Cause.TARGET)));
     assertThatThrownBy(() -> other.tree().collect(host.etc, base, false))
         .as("--from takes all or nothing")
         .hasMessageContaining("caf\\xE9.html");
@@ -267,10 +270,10 @@ class WithholdingTest {
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(next.byPath().keySet()).contains("ids").noneMatch(path -> path.contains("4913"));
-    assertThat(tree.withheld())
+    assertThat(tree.withheldPaths())
         .containsExactlyInAnyOrder(
-            new Withheld("4913", Cause.RESERVED), new Withheld("ids/4913", Cause.RESERVED));
-    assertThat(new Excludes(List.of("4913")).isVimProbe("ids/4913")).isFalse();
+            new WithheldPath("4913", Cause.RESERVED), new WithheldPath("ids/4913", Cause.RESERVED));
+    assertThat(new FileSetExcludeRules(List.of("4913")).isVimProbe("ids/4913")).isFalse();
   }
 
   @Test
@@ -285,7 +288,9 @@ class WithholdingTest {
 
     shell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
     assertThat(tree.scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);
-    assertThat(tree.withheld()).map(Withheld::path).containsExactly("run/a\\x09b", "run/caf\\xE9");
+    assertThat(tree.withheldPaths())
+        .map(WithheldPath::path)
+        .containsExactly("run/a\\x09b", "run/caf\\xE9");
   }
 
   /** certbot holds its lock open for writing while it runs a deploy hook. */
@@ -299,7 +304,7 @@ class WithholdingTest {
 
       assertHas(next, "shop.pem", "new");
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
-      assertThat(tree.omitted()).isEmpty();
+      assertThat(tree.omittedPaths()).isEmpty();
     }
   }
 }

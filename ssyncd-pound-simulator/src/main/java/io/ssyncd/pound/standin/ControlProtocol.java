@@ -45,7 +45,7 @@ import java.util.function.Consumer;
  * <p>Not thread-safe.
  */
 public final class ControlProtocol {
-  private final PoundStandIn pound;
+  private final PoundSimulator pound;
   private final AdjustableClock clock;
   private CompletableFuture<Long> rate = CompletableFuture.completedFuture(0L);
 
@@ -54,7 +54,7 @@ public final class ControlProtocol {
    *
    * @param clock the clock with which the simulator was started
    */
-  public ControlProtocol(PoundStandIn pound, AdjustableClock clock) {
+  public ControlProtocol(PoundSimulator pound, AdjustableClock clock) {
     this.pound = pound;
     this.clock = clock;
   }
@@ -67,33 +67,33 @@ public final class ControlProtocol {
   public void execute(String line, Consumer<String> out) {
     String answer;
     try {
-      answer = answer(new Words(List.of(line.strip().split("[ \t]+"))), out);
+      answer = dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), out);
     } catch (IllegalArgumentException | IllegalStateException | IOException e) {
       answer = "err " + e.getMessage();
     }
     out.accept(answer);
   }
 
-  private String answer(Words w, Consumer<String> out) throws IOException {
-    return switch (w.text()) {
-      case "add", "request", "emergency", "touch", "delete" -> session(w);
-      case "flush", "killbackend", "revive", "disable", "enable" -> backend(w);
+  private String dispatch(CommandTokens w, Consumer<String> out) throws IOException {
+    return switch (w.nextToken()) {
+      case "add", "request", "emergency", "touch", "delete" -> runSessionCommand(w);
+      case "flush", "killbackend", "revive", "disable", "enable" -> runBackendCommand(w);
       case "traffic" -> {
-        pound.traffic(w.number(), w.textOr("t"));
+        pound.generateTraffic(w.nextInt(), w.nextTokenOr("t"));
         yield "ok";
       }
-      case "rate" -> rate(w);
+      case "rate" -> startSteadyTraffic(w);
       case "wait" -> "ok " + rate.join();
-      case "expire" -> "ok " + pound.expire();
-      case "dump" -> dump(out);
-      case "count" -> "ok " + pound.count();
+      case "expire" -> "ok " + pound.expireSessions();
+      case "dump" -> dumpSessions(out);
+      case "count" -> "ok " + pound.sessionCount();
       case "digest" -> "ok " + pound.digest();
-      case "stats" -> stats(pound.stats());
-      case "clock" -> clock(w.text());
-      case "stall" -> stall(true);
-      case "resume" -> stall(false);
+      case "stats" -> formatStats(pound.stats());
+      case "clock" -> adjustClock(w.nextToken());
+      case "stall" -> setStalled(true);
+      case "resume" -> setStalled(false);
       case "stall-after" -> {
-        pound.stallAfterWrites(w.number());
+        pound.stallAfterWrites(w.nextInt());
         yield "ok";
       }
       case "restart-worker" -> {
@@ -104,18 +104,18 @@ public final class ControlProtocol {
     };
   }
 
-  private String session(Words w) {
-    String verb = w.first();
-    int[] at = w.service();
-    byte[] key = w.key();
-    return switch (verb) {
+  private String runSessionCommand(CommandTokens w) {
+    String command = w.commandName();
+    int[] at = w.nextServiceIds();
+    byte[] key = w.nextKey();
+    return switch (command) {
       case "add" -> {
-        pound.add(at[0], at[1], key, w.number());
+        pound.add(at[0], at[1], key, w.nextInt());
         yield "ok";
       }
       case "request" -> "ok " + pound.request(at[0], at[1], key);
       case "emergency" -> {
-        pound.emergencyAnswer(at[0], at[1], key);
+        pound.simulateEmergencyResponse(at[0], at[1], key);
         yield "ok";
       }
       case "touch" -> pound.touch(at[0], at[1], key) ? "ok" : "err no such session";
@@ -123,12 +123,12 @@ public final class ControlProtocol {
     };
   }
 
-  private String backend(Words w) {
-    String verb = w.first();
-    int l = w.number();
-    int s = w.number();
-    int b = w.number();
-    return switch (verb) {
+  private String runBackendCommand(CommandTokens w) {
+    String command = w.commandName();
+    int l = w.nextInt();
+    int s = w.nextInt();
+    int b = w.nextInt();
+    return switch (command) {
       case "flush" -> "ok " + pound.flush(l, s, b);
       case "killbackend" -> "ok " + pound.killBackend(l, s, b);
       case "revive" -> {
@@ -136,29 +136,29 @@ public final class ControlProtocol {
         yield "ok";
       }
       default -> {
-        pound.disable(l, s, b, verb.equals("disable"));
+        pound.disable(l, s, b, command.equals("disable"));
         yield "ok";
       }
     };
   }
 
-  private String rate(Words w) {
-    int perSecond = w.number();
-    Duration duration = Duration.ofSeconds(w.number());
-    String prefix = w.textOr("r");
-    int distinct = w.more() ? w.number() : Integer.MAX_VALUE;
+  private String startSteadyTraffic(CommandTokens w) {
+    int perSecond = w.nextInt();
+    Duration duration = Duration.ofSeconds(w.nextInt());
+    String prefix = w.nextTokenOr("r");
+    int distinct = w.hasNext() ? w.nextInt() : Integer.MAX_VALUE;
     rate.cancel(false);
-    rate = pound.rate(perSecond, duration, prefix, distinct);
+    rate = pound.startSteadyTraffic(perSecond, duration, prefix, distinct);
     return "ok";
   }
 
-  private String dump(Consumer<String> out) {
+  private String dumpSessions(Consumer<String> out) {
     List<Session> sessions = pound.sessions();
-    sessions.forEach(session -> out.accept(session.line()));
+    sessions.forEach(session -> out.accept(session.toDumpLine()));
     return "ok " + sessions.size();
   }
 
-  private String clock(String to) {
+  private String adjustClock(String to) {
     if (to.equals("real")) {
       clock.reset();
     } else if (to.startsWith("+")) {
@@ -169,18 +169,18 @@ public final class ControlProtocol {
     return "ok";
   }
 
-  private String stall(boolean stalled) {
-    pound.stall(stalled);
+  private String setStalled(boolean stalled) {
+    pound.setStalled(stalled);
     return "ok";
   }
 
-  private static String stats(PoundStandIn.Stats s) {
+  private static String formatStats(PoundSimulator.Stats s) {
     return "ok connections="
         + s.connections()
         + " listening="
         + s.listening()
         + " deaf="
-        + s.deaf()
+        + s.eventsDisabled()
         + " blocked="
         + s.blocked()
         + " sent="
@@ -196,50 +196,50 @@ public final class ControlProtocol {
   }
 
   /** The tokens of a command line, consumed from left to right. */
-  private static final class Words {
+  private static final class CommandTokens {
     private final List<String> words;
     private int next;
 
-    Words(List<String> words) {
+    CommandTokens(List<String> words) {
       this.words = words;
     }
 
-    String first() {
+    String commandName() {
       return words.get(0);
     }
 
-    boolean more() {
+    boolean hasNext() {
       return next < words.size();
     }
 
-    String text() {
-      if (!more()) {
-        throw new IllegalArgumentException(first() + ": too few words");
+    String nextToken() {
+      if (!hasNext()) {
+        throw new IllegalArgumentException(commandName() + ": too few words");
       }
       return words.get(next++);
     }
 
-    String textOr(String otherwise) {
-      return more() ? text() : otherwise;
+    String nextTokenOr(String otherwise) {
+      return hasNext() ? nextToken() : otherwise;
     }
 
-    int number() {
-      return Integer.parseInt(text());
+    int nextInt() {
+      return Integer.parseInt(nextToken());
     }
 
     /**
      * Parses the next token as {@code L/S} or {@code S}, and returns the listener id and the
      * service id.
      */
-    int[] service() {
-      String[] ids = text().split("/", -1);
+    int[] nextServiceIds() {
+      String[] ids = nextToken().split("/", -1);
       return ids.length == 1
           ? new int[] {0, Integer.parseInt(ids[0])}
           : new int[] {Integer.parseInt(ids[0]), Integer.parseInt(ids[1])};
     }
 
-    byte[] key() {
-      String text = text();
+    byte[] nextKey() {
+      String text = nextToken();
       return text.startsWith("hex:")
           ? HexFormat.of().parseHex(text.substring(4))
           : text.getBytes(StandardCharsets.ISO_8859_1);

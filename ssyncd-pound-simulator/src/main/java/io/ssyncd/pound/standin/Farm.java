@@ -60,7 +60,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
    */
   public record Service(
       String name,
-      SessionType type,
+      SimulatorSessionType type,
       String id,
       int ttlSeconds,
       List<Backend> backends,
@@ -73,7 +73,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     /** Creates a service whose URL path prefix is derived from its position. */
     public Service(
         String name,
-        SessionType type,
+        SimulatorSessionType type,
         String id,
         int ttlSeconds,
         List<Backend> backends,
@@ -83,7 +83,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
 
     /** Creates a service without an Emergency backend. */
     public Service(
-        String name, SessionType type, String id, int ttlSeconds, List<Backend> backends) {
+        String name, SimulatorSessionType type, String id, int ttlSeconds, List<Backend> backends) {
       this(name, type, id, ttlSeconds, backends, null);
     }
 
@@ -125,7 +125,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     }
 
     /** Returns whether this entry is a {@code Redirect} instead of a real backend. */
-    public boolean redirect() {
+    public boolean isRedirect() {
       return content.equals(REDIRECT);
     }
   }
@@ -167,6 +167,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     for (int b = 1; b <= numbers[0]; b++) {
       backends.add(Backend.of("10." + listener + "." + service + "." + b, 80));
     }
-    return new Service("s" + (service - 1), SessionType.HEADER, "X-Session", numbers[1], backends);
+    return new Service(
+        "s" + (service - 1), SimulatorSessionType.HEADER, "X-Session", numbers[1], backends);
   }
 }

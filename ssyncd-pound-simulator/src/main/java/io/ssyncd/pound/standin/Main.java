@@ -36,7 +36,7 @@ import java.util.Map;
  */
 public final class Main {
   /** The exit status that a shell reports for a process killed by SIGSEGV. */
-  public static final int DEATH_STATUS = 139;
+  public static final int CRASH_EXIT_STATUS = 139;
 
   private static final int OUT_BYTES = 1 << 16;
 
@@ -48,14 +48,14 @@ public final class Main {
 
   /** Runs until standard input ends or the simulated Pound crashes. */
   public static void main(String[] args) throws IOException {
-    Map<String, String> options = options(args);
+    Map<String, String> options = parseOptions(args);
     AdjustableClock clock = new AdjustableClock();
     if (options.containsKey("clock")) {
-      clock.set(number(options, "clock", 0));
+      clock.set(longOption(options, "clock", 0));
     }
-    PoundStandIn pound = start(options, clock);
-    var unused = pound.death().thenAccept(Main::halt);
-    serve(pound, clock);
+    PoundSimulator pound = start(options, clock);
+    var unused = pound.crashFuture().thenAccept(Main::halt);
+    serveCommands(pound, clock);
     pound.close();
     System.exit(0);
   }
@@ -63,22 +63,22 @@ public final class Main {
   private static void halt(String reason) {
     System.err.println("dead: " + reason);
     System.err.flush();
-    Runtime.getRuntime().halt(DEATH_STATUS);
+    Runtime.getRuntime().halt(CRASH_EXIT_STATUS);
   }
 
-  private static PoundStandIn start(Map<String, String> options, AdjustableClock clock) {
+  private static PoundSimulator start(Map<String, String> options, AdjustableClock clock) {
     try {
-      Farm farm = farm(options);
+      Farm farm = loadFarm(options);
       if (farm.name().getBytes(StandardCharsets.UTF_8).length >= Farm.FATAL_NAME_BYTES) {
         halt("a farm name of " + farm.name().length() + " characters crashes Pound");
       }
-      PoundStandIn.Options how =
-          new PoundStandIn.Options(
-              Duration.ofMillis(number(options, "sweep", 60_000)),
+      PoundSimulator.Options how =
+          new PoundSimulator.Options(
+              Duration.ofMillis(longOption(options, "sweep", 60_000)),
               clock,
-              number(options, "seed", 1),
+              longOption(options, "seed", 1),
               Boolean.parseBoolean(options.get("moves-buffer")));
-      return PoundStandIn.start(farm, Path.of(options.getOrDefault("dir", "/tmp")), how);
+      return PoundSimulator.start(farm, Path.of(options.getOrDefault("dir", "/tmp")), how);
     } catch (PoundCfgException e) {
       throw exit(CONFIGURATION, String.valueOf(e.getMessage()));
     } catch (IOException | IllegalArgumentException e) {
@@ -86,7 +86,7 @@ public final class Main {
     }
   }
 
-  private static Farm farm(Map<String, String> options) throws PoundCfgException {
+  private static Farm loadFarm(Map<String, String> options) throws PoundCfgException {
     String config = options.get("config");
     String name = options.get("farm");
     if (config != null) {
@@ -99,7 +99,8 @@ public final class Main {
     return Farm.ofSpec(name, options.getOrDefault("spec", "2x300"));
   }
 
-  private static void serve(PoundStandIn pound, AdjustableClock clock) throws IOException {
+  private static void serveCommands(PoundSimulator pound, AdjustableClock clock)
+      throws IOException {
     BufferedReader in =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     PrintStream out =
@@ -121,7 +122,7 @@ public final class Main {
     }
   }
 
-  private static Map<String, String> options(String[] args) {
+  private static Map<String, String> parseOptions(String[] args) {
     Map<String, String> options = new HashMap<>();
     for (int i = 0; i < args.length; i += 2) {
       if (!args[i].startsWith("--") || i + 1 == args.length) {
@@ -132,7 +133,7 @@ public final class Main {
     return options;
   }
 
-  private static long number(Map<String, String> options, String name, long otherwise) {
+  private static long longOption(Map<String, String> options, String name, long otherwise) {
     String text = options.get(name);
     try {
       return text == null ? otherwise : Long.parseLong(text);

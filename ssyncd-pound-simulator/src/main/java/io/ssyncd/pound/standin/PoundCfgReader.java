@@ -45,12 +45,12 @@ public final class PoundCfgReader {
   }
 
   /** A directive's keyword, its unquoted value, and its file and line for error messages. */
-  private record Line(String word, String value, String where) {
-    boolean is(String other) {
+  private record Directive(String word, String value, String where) {
+    boolean isDirective(String other) {
       return word.equalsIgnoreCase(other);
     }
 
-    int number() throws PoundCfgException {
+    int intValue() throws PoundCfgException {
       try {
         return Integer.parseInt(value);
       } catch (NumberFormatException e) {
@@ -69,61 +69,65 @@ public final class PoundCfgReader {
   public static Farm read(Path file) throws PoundCfgException {
     PoundCfgReader reader = new PoundCfgReader();
     reader.sources.push(new Source(file));
-    Farm farm = reader.farm();
+    Farm farm = reader.parseFarm();
     if (farm.name().isEmpty()) {
       throw new PoundCfgException(file + ": the file has no Name directive");
     }
     return farm;
   }
 
-  private Farm farm() throws PoundCfgException {
+  private Farm parseFarm() throws PoundCfgException {
     List<Listener> listeners = new ArrayList<>();
     List<Service> globals = new ArrayList<>();
-    for (Line line = line(); line != null; line = line()) {
-      if (line.is("Name")) {
+    for (Directive line = nextDirective(); line != null; line = nextDirective()) {
+      if (line.isDirective("Name")) {
         name = line.value;
-      } else if (line.is("ListenHTTP") || line.is("ListenHTTPS")) {
-        listeners.add(listener());
-      } else if (line.is("Service")) {
-        globals.add(service(line.value));
+      } else if (line.isDirective("ListenHTTP") || line.isDirective("ListenHTTPS")) {
+        listeners.add(parseListener());
+      } else if (line.isDirective("Service")) {
+        globals.add(parseService(line.value));
       }
     }
     return new Farm(name, listeners, globals);
   }
 
-  private Listener listener() throws PoundCfgException {
+  private Listener parseListener() throws PoundCfgException {
     String address = "0.0.0.0";
     int port = 0;
     List<Service> services = new ArrayList<>();
-    for (Line line = inBlock("listener"); !line.is("End"); line = inBlock("listener")) {
+    for (Directive line = nextLineInBlock("listener");
+        !line.isDirective("End");
+        line = nextLineInBlock("listener")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "address" -> address = line.value;
-        case "port" -> port = line.number();
-        case "service" -> services.add(service(line.value));
+        case "port" -> port = line.intValue();
+        case "service" -> services.add(parseService(line.value));
         default -> {}
       }
     }
     return new Listener(address, port, services);
   }
 
-  private Service service(String serviceName) throws PoundCfgException {
-    SessionType type = SessionType.NONE;
+  private Service parseService(String serviceName) throws PoundCfgException {
+    SimulatorSessionType type = SimulatorSessionType.NONE;
     String id = "";
     int ttl = 0;
     Backend emergency = null;
     List<Backend> backends = new ArrayList<>();
-    for (Line line = inBlock("Service"); !line.is("End"); line = inBlock("Service")) {
+    for (Directive line = nextLineInBlock("Service");
+        !line.isDirective("End");
+        line = nextLineInBlock("Service")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "session" -> {
-          Service session = session(line.where);
+          Service session = parseSessionBlock(line.where);
           type = session.type();
           id = session.id();
           ttl = session.ttlSeconds();
         }
-        case "backend" -> backends.add(backend(line.where));
+        case "backend" -> backends.add(parseBackend(line.where));
         case "redirect", "redirectappend", "redirectdynamic" ->
             backends.add(new Backend(Backend.REDIRECT, 0, 1, false));
-        case "emergency" -> emergency = backend(line.where);
+        case "emergency" -> emergency = parseBackend(line.where);
         case "orurls" -> skipBlock();
         default -> {}
       }
@@ -131,19 +135,21 @@ public final class PoundCfgReader {
     return new Service(serviceName, type, id, ttl, backends, emergency);
   }
 
-  private Service session(String where) throws PoundCfgException {
-    SessionType type = SessionType.NONE;
+  private Service parseSessionBlock(String where) throws PoundCfgException {
+    SimulatorSessionType type = SimulatorSessionType.NONE;
     String id = "";
     int ttl = 0;
-    for (Line line = inBlock("Session"); !line.is("End"); line = inBlock("Session")) {
+    for (Directive line = nextLineInBlock("Session");
+        !line.isDirective("End");
+        line = nextLineInBlock("Session")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
-        case "type" -> type = type(line);
-        case "ttl" -> ttl = line.number();
+        case "type" -> type = parseSessionType(line);
+        case "ttl" -> ttl = line.intValue();
         case "id" -> id = line.value;
         default -> throw new PoundCfgException(line.where + ": unknown directive " + line.word);
       }
     }
-    if (type == SessionType.NONE || ttl == 0 || type.needsId() == id.isEmpty()) {
+    if (type == SimulatorSessionType.NONE || ttl == 0 || type.needsId() == id.isEmpty()) {
       throw new PoundCfgException(
           where
               + ": a Session block needs Type and TTL, and an ID only for the types COOKIE, URL and"
@@ -152,43 +158,45 @@ public final class PoundCfgReader {
     return new Service("", type, id, ttl, List.of());
   }
 
-  private static SessionType type(Line line) throws PoundCfgException {
-    for (SessionType type : SessionType.values()) {
-      if (type != SessionType.NONE && type.name().equalsIgnoreCase(line.value)) {
+  private static SimulatorSessionType parseSessionType(Directive line) throws PoundCfgException {
+    for (SimulatorSessionType type : SimulatorSessionType.values()) {
+      if (type != SimulatorSessionType.NONE && type.name().equalsIgnoreCase(line.value)) {
         return type;
       }
     }
     throw new PoundCfgException(line.where + ": unknown session type " + line.value);
   }
 
-  private Backend backend(String where) throws PoundCfgException {
+  private Backend parseBackend(String where) throws PoundCfgException {
     String address = null;
     int port = 0;
     int priority = Backend.DEFAULT_PRIORITY;
     boolean disabled = false;
-    for (Line line = inBlock("BackEnd"); !line.is("End"); line = inBlock("BackEnd")) {
+    for (Directive line = nextLineInBlock("BackEnd");
+        !line.isDirective("End");
+        line = nextLineInBlock("BackEnd")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "address" -> address = line.value;
-        case "port" -> port = line.number();
-        case "priority" -> priority = line.number();
-        case "disabled" -> disabled = line.number() != 0;
+        case "port" -> port = line.intValue();
+        case "priority" -> priority = line.intValue();
+        case "disabled" -> disabled = line.intValue() != 0;
         default -> {}
       }
     }
     if (address == null) {
       throw new PoundCfgException(where + ": the BackEnd block has no Address");
     }
-    return new Backend(Addresses.content(address), port, priority, disabled);
+    return new Backend(PoundAddressFormat.toSessionContent(address), port, priority, disabled);
   }
 
   private void skipBlock() throws PoundCfgException {
-    while (!inBlock("OrURLs").is("End")) {
+    while (!nextLineInBlock("OrURLs").isDirective("End")) {
       // URL patterns do not affect the session protocol.
     }
   }
 
-  private Line inBlock(String block) throws PoundCfgException {
-    Line line = line();
+  private Directive nextLineInBlock(String block) throws PoundCfgException {
+    Directive line = nextDirective();
     if (line == null) {
       throw new PoundCfgException("the file ends inside the block " + block);
     }
@@ -196,7 +204,7 @@ public final class PoundCfgReader {
   }
 
   /** Returns the next directive, following includes, or null at the end of the top-level file. */
-  private @Nullable Line line() throws PoundCfgException {
+  private @Nullable Directive nextDirective() throws PoundCfgException {
     while (true) {
       Source source = sources.peek();
       if (source == null) {
@@ -206,17 +214,17 @@ public final class PoundCfgReader {
         sources.pop();
         continue;
       }
-      String whole = source.lines.get(source.next++);
-      String text = whole.strip();
+      String rawLine = source.lines.get(source.next++);
+      String text = rawLine.strip();
       String where = source.file + " line " + source.next;
       if (text.isEmpty() || text.startsWith("#")) {
         continue;
       }
-      Line line = split(text, where);
-      if (line.is("Name")) {
-        return new Line(line.word, nameOf(whole), where);
+      Directive line = split(text, where);
+      if (line.isDirective("Name")) {
+        return new Directive(line.word, parseFarmName(rawLine), where);
       }
-      if (!line.is("Include")) {
+      if (!line.isDirective("Include")) {
         return line;
       }
       if (sources.size() == MAX_DEPTH) {
@@ -230,11 +238,11 @@ public final class PoundCfgReader {
    * Returns the value of a {@code Name} directive. As in Pound, quotes and trailing spaces are part
    * of the name.
    */
-  private static String nameOf(String line) {
+  private static String parseFarmName(String line) {
     return line.stripLeading().substring("Name".length()).stripLeading();
   }
 
-  private static Line split(String text, String where) {
+  private static Directive split(String text, String where) {
     int blank = 0;
     while (blank < text.length() && text.charAt(blank) != ' ' && text.charAt(blank) != '\t') {
       blank++;
@@ -243,6 +251,6 @@ public final class PoundCfgReader {
     if (value.length() > 1 && value.startsWith("\"") && value.endsWith("\"")) {
       value = value.substring(1, value.length() - 1);
     }
-    return new Line(text.substring(0, blank), value, where);
+    return new Directive(text.substring(0, blank), value, where);
   }
 }

@@ -21,69 +21,69 @@ public final class PoundCfgWriter {
    */
   public static String write(Farm farm, String... head) {
     PoundCfgWriter writer = new PoundCfgWriter();
-    writer.line(0, "Name " + farm.name());
+    writer.appendLine(0, "Name " + farm.name());
     for (String line : head) {
-      writer.line(0, line);
+      writer.appendLine(0, line);
     }
-    farm.listeners().forEach(writer::listener);
+    farm.listeners().forEach(writer::appendListener);
     for (int s = 0; s < farm.globals().size(); s++) {
       Service global = farm.globals().get(s);
-      writer.service(0, global, global.globalPathAt(s));
+      writer.appendService(0, global, global.globalPathAt(s));
     }
     return writer.out.toString();
   }
 
-  private void listener(Listener listener) {
-    line(0, "ListenHTTP");
-    line(1, "Address " + listener.address());
-    line(1, "Port " + Math.max(1, listener.port()));
+  private void appendListener(Listener listener) {
+    appendLine(0, "ListenHTTP");
+    appendLine(1, "Address " + listener.address());
+    appendLine(1, "Port " + Math.max(1, listener.port()));
     for (int s = 0; s < listener.services().size(); s++) {
       Service service = listener.services().get(s);
-      service(1, service, service.pathAt(s));
+      appendService(1, service, service.pathAt(s));
     }
-    line(0, "End");
+    appendLine(0, "End");
   }
 
-  private void service(int depth, Service service, String path) {
-    line(depth, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
-    line(depth + 1, "URL \"^" + path + "\"");
-    if (service.type() != SessionType.NONE) {
-      line(depth + 1, "Session");
-      line(depth + 2, "Type " + service.type().name().toUpperCase(Locale.ROOT));
+  private void appendService(int depth, Service service, String path) {
+    appendLine(depth, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
+    appendLine(depth + 1, "URL \"^" + path + "\"");
+    if (service.type() != SimulatorSessionType.NONE) {
+      appendLine(depth + 1, "Session");
+      appendLine(depth + 2, "Type " + service.type().name().toUpperCase(Locale.ROOT));
       if (service.type().needsId()) {
-        line(depth + 2, "ID \"" + service.id() + "\"");
+        appendLine(depth + 2, "ID \"" + service.id() + "\"");
       }
-      line(depth + 2, "TTL " + service.ttlSeconds());
-      line(depth + 1, "End");
+      appendLine(depth + 2, "TTL " + service.ttlSeconds());
+      appendLine(depth + 1, "End");
     }
     for (Backend backend : service.backends()) {
-      backend(depth + 1, "BackEnd", backend);
+      appendBackend(depth + 1, "BackEnd", backend);
     }
     Backend emergency = service.emergency();
     if (emergency != null) {
-      backend(depth + 1, "Emergency", emergency);
+      appendBackend(depth + 1, "Emergency", emergency);
     }
-    line(depth, "End");
+    appendLine(depth, "End");
   }
 
-  private void backend(int depth, String block, Backend backend) {
-    if (backend.redirect()) {
-      line(depth, "Redirect \"http://127.0.0.1/\"");
+  private void appendBackend(int depth, String block, Backend backend) {
+    if (backend.isRedirect()) {
+      appendLine(depth, "Redirect \"http://127.0.0.1/\"");
       return;
     }
-    line(depth, block);
-    line(depth + 1, "Address " + backend.content());
-    line(depth + 1, "Port " + Math.max(1, backend.port()));
+    appendLine(depth, block);
+    appendLine(depth + 1, "Address " + backend.content());
+    appendLine(depth + 1, "Port " + Math.max(1, backend.port()));
     if (backend.priority() != Backend.DEFAULT_PRIORITY && block.equals("BackEnd")) {
-      line(depth + 1, "Priority " + backend.priority());
+      appendLine(depth + 1, "Priority " + backend.priority());
     }
     if (backend.disabled()) {
-      line(depth + 1, "Disabled 1");
+      appendLine(depth + 1, "Disabled 1");
     }
-    line(depth, "End");
+    appendLine(depth, "End");
   }
 
-  private void line(int depth, String text) {
+  private void appendLine(int depth, String text) {
     out.append("    ".repeat(depth)).append(text).append('\n');
   }
 }

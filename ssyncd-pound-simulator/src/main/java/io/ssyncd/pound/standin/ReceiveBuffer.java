@@ -26,11 +26,11 @@ final class ReceiveBuffer {
   /** Size of Pound's receive buffer. A frame's length field cannot exceed 32,767 bytes. */
   static final int CAPACITY = 65_555 * 100;
 
-  private static final int FIRST_BYTES = 1 << 16;
-  private static final int LEN_AT = 3;
-  private static final int ACTION_AT = 5;
+  private static final int INITIAL_CAPACITY = 1 << 16;
+  private static final int LENGTH_OFFSET = 3;
+  private static final int ACTION_OFFSET = 5;
 
-  private byte[] bytes = new byte[FIRST_BYTES];
+  private byte[] bytes = new byte[INITIAL_CAPACITY];
   private int start;
   private int end;
 
@@ -38,26 +38,27 @@ final class ReceiveBuffer {
    * A dummy buffer that is moved for each request to imitate Pound's CPU cost. Empty if that
    * imitation is off.
    */
-  private final byte[] moved;
+  private final byte[] simulatedPoundBuffer;
 
   /**
    * @param moves whether to imitate the CPU cost of Pound, which moves its entire receive buffer
    *     after each request
    */
   ReceiveBuffer(boolean moves) {
-    moved = new byte[moves ? CAPACITY : 0];
+    simulatedPoundBuffer = new byte[moves ? CAPACITY : 0];
   }
 
-  void append(ByteBuffer received) throws PoundDeath {
+  void append(ByteBuffer received) throws PoundCrashException {
     int count = received.remaining();
     if (end - start + count > CAPACITY) {
-      throw new PoundDeath(
+      throw new PoundCrashException(
           "the receive buffer overflowed: more than " + CAPACITY + " bytes are waiting");
     }
     if (end + count > bytes.length) {
-      byte[] room = end - start + count > bytes.length ? grown(end - start + count) : bytes;
-      System.arraycopy(bytes, start, room, 0, end - start);
-      bytes = room;
+      byte[] target =
+          end - start + count > bytes.length ? allocateLarger(end - start + count) : bytes;
+      System.arraycopy(bytes, start, target, 0, end - start);
+      bytes = target;
       end -= start;
       start = 0;
     }
@@ -65,7 +66,7 @@ final class ReceiveBuffer {
     end += count;
   }
 
-  private byte[] grown(int needed) {
+  private byte[] allocateLarger(int needed) {
     return new byte[Math.max(2 * bytes.length, needed)];
   }
 
@@ -76,43 +77,48 @@ final class ReceiveBuffer {
   }
 
   /** Returns the next request, or null if more bytes must arrive first. */
-  @Nullable Request next() throws PoundDeath {
+  @Nullable Request next() throws PoundCrashException {
     int available = end - start;
-    if (available == 0 || available < len()) {
+    if (available == 0 || available < declaredLength()) {
       return null;
     }
-    Reader in = new Reader(start + ACTION_AT);
-    int action = in.u8();
-    in.skip(in.u8());
-    Request request = action == Request.SYNC_REQUEST ? sync() : in.rest(action);
+    Reader in = new Reader(start + ACTION_OFFSET);
+    int action = in.readUnsignedByte();
+    in.skip(in.readUnsignedByte());
+    Request request = action == Request.SYNC_REQUEST ? syncRequest() : in.readSessionFields(action);
     int used = in.at - start;
     if (used > available) {
-      throw new PoundDeath(
+      throw new PoundCrashException(
           "read "
               + used
               + " bytes of a frame, but only "
               + available
               + " had arrived (declared length "
-              + len()
+              + declaredLength()
               + ")");
     }
     start += used;
-    if (moved.length > 0) {
-      System.arraycopy(moved, used, moved, 0, CAPACITY - Math.max(used, end - start));
+    if (simulatedPoundBuffer.length > 0) {
+      System.arraycopy(
+          simulatedPoundBuffer,
+          used,
+          simulatedPoundBuffer,
+          0,
+          CAPACITY - Math.max(used, end - start));
     }
     return request;
   }
 
-  private static Request sync() {
+  private static Request syncRequest() {
     return new Request(Request.SYNC_REQUEST, 0, 0, 0, null, false, 0);
   }
 
   /** Returns the frame's length field, computed from signed bytes as Pound does. */
-  private int len() {
-    return signed(start + LEN_AT) | (signed(start + LEN_AT + 1) << 8);
+  private int declaredLength() {
+    return signedByteAt(start + LENGTH_OFFSET) | (signedByteAt(start + LENGTH_OFFSET + 1) << 8);
   }
 
-  private int signed(int at) {
+  private int signedByteAt(int at) {
     return at < end ? bytes[at] : 0;
   }
 
@@ -124,23 +130,24 @@ final class ReceiveBuffer {
       this.at = at;
     }
 
-    int u8() {
-      return signed(at++) & 0xff;
+    int readUnsignedByte() {
+      return signedByteAt(at++) & 0xff;
     }
 
     void skip(int count) {
       at += count;
     }
 
-    Request rest(int action) {
-      int listener = (int) little(4);
-      int service = (int) little(4);
-      int backend = (int) little(4);
-      byte[] key = string();
+    Request readSessionFields(int action) {
+      int listener = (int) readLittleEndian(4);
+      int service = (int) readLittleEndian(4);
+      int backend = (int) readLittleEndian(4);
+      byte[] key = readLengthPrefixed();
       boolean withContent = action == 2 || action == 4 || action == Request.SESS_WRITE;
-      byte[] content = withContent ? string() : null;
-      long lastAccess = withContent ? little(8) : 0;
-      byte[] text = key.length == 0 ? null : cString(key, content == null ? 0 : content.length);
+      byte[] content = withContent ? readLengthPrefixed() : null;
+      long lastAccess = withContent ? readLittleEndian(8) : 0;
+      byte[] text =
+          key.length == 0 ? null : readAsCString(key, content == null ? 0 : content.length);
       return new Request(
           action,
           listener,
@@ -151,31 +158,31 @@ final class ReceiveBuffer {
           lastAccess);
     }
 
-    private long little(int count) {
+    private long readLittleEndian(int count) {
       long value = 0;
       for (int i = 0; i < count; i++) {
-        value |= (long) u8() << (8 * i);
+        value |= (long) readUnsignedByte() << (8 * i);
       }
       return value;
     }
 
-    private byte[] string() {
-      byte[] value = new byte[u8()];
+    private byte[] readLengthPrefixed() {
+      byte[] value = new byte[readUnsignedByte()];
       for (int i = 0; i < value.length; i++) {
-        value[i] = (byte) u8();
+        value[i] = (byte) readUnsignedByte();
       }
       return value;
     }
   }
 
-  private static byte[] cString(byte[] field, int contentSize) {
+  private static byte[] readAsCString(byte[] field, int contentSize) {
     byte[] text = ServiceTable.untilNul(field);
     boolean ended = text.length < field.length;
-    return ended || !fillsItsBlock(field.length) ? text : withNextBlockSize(text, contentSize);
+    return ended || !fillsMallocBlock(field.length) ? text : withNextBlockSize(text, contentSize);
   }
 
   /** glibc's malloc allocates blocks of 24 + 16n usable bytes. */
-  private static boolean fillsItsBlock(int size) {
+  private static boolean fillsMallocBlock(int size) {
     return size >= 24 && size % 16 == 8;
   }
 

@@ -23,7 +23,7 @@ final class ServiceTable {
   private final int listener;
   private final int service;
   private final Farm.Service config;
-  private final Announcer announcer;
+  private final SimulatorEventSender announcer;
   private final LongSupplier clock;
   private final SplittableRandom random;
   private final SessionHash sessions = new SessionHash();
@@ -35,7 +35,7 @@ final class ServiceTable {
       int listener,
       int service,
       Farm.Service config,
-      Announcer announcer,
+      SimulatorEventSender announcer,
       LongSupplier clock,
       SplittableRandom random) {
     this.listener = listener;
@@ -78,7 +78,7 @@ final class ServiceTable {
       return false;
     }
     Entry entry = new Entry(key, backend, lastAccess == 0 ? clock.getAsLong() : lastAccess);
-    announce(Announcer.ADD, entry);
+    sendEvent(SimulatorEventSender.ADD, entry);
     sessions.put(entry);
     size = sessions.size();
     return true;
@@ -90,14 +90,14 @@ final class ServiceTable {
    * @return the index of the chosen backend, or -1 if none is available
    */
   synchronized int request(byte[] requestKey) {
-    byte[] key = requestKey(requestKey);
-    boolean keeps = config.type() != SessionType.NONE && config.ttlSeconds() >= 0;
-    Entry entry = keeps ? refresh(key) : null;
+    byte[] key = truncateKey(requestKey);
+    boolean sticky = config.type() != SimulatorSessionType.NONE && config.ttlSeconds() >= 0;
+    Entry entry = sticky ? refresh(key) : null;
     if (entry != null) {
-      return position(entry);
+      return backendIndex(entry);
     }
     int backend = chooseBackend();
-    if (backend >= 0 && keeps) {
+    if (backend >= 0 && sticky) {
       add(key, backend, 0);
     }
     return backend;
@@ -107,11 +107,11 @@ final class ServiceTable {
    * Refreshes or creates a session for a key in a response from the Emergency backend. Responses of
    * COOKIE and HEADER services can carry such a key.
    */
-  synchronized void emergencyAnswer(byte[] answerKey) {
+  synchronized void simulateEmergencyResponse(byte[] answerKey) {
     if (config.emergency() == null) {
       throw new IllegalArgumentException("the service has no Emergency");
     }
-    byte[] key = requestKey(answerKey);
+    byte[] key = truncateKey(answerKey);
     if (refresh(key) == null) {
       add(key, EMERGENCY, 0);
     }
@@ -119,7 +119,7 @@ final class ServiceTable {
 
   /** Refreshes an existing session. Returns false if the key has no session. */
   synchronized boolean touch(byte[] key) {
-    return refresh(requestKey(key)) != null;
+    return refresh(truncateKey(key)) != null;
   }
 
   private @Nullable Entry refresh(byte[] key) {
@@ -130,7 +130,7 @@ final class ServiceTable {
     long now = clock.getAsLong();
     if (entry.lastAccess != now) {
       entry.lastAccess = now;
-      announce(Announcer.UPDATE, entry);
+      sendEvent(SimulatorEventSender.UPDATE, entry);
     }
     return entry;
   }
@@ -160,7 +160,7 @@ final class ServiceTable {
     if (entry == null) {
       return false;
     }
-    gone(entry);
+    onSessionDeleted(entry);
     return true;
   }
 
@@ -170,12 +170,12 @@ final class ServiceTable {
   }
 
   /** Marks a backend dead, deletes its sessions and returns their number. */
-  synchronized int kill(int backend) {
+  synchronized int killBackend(int backend) {
     dead[backend] = true;
     return flush(backend);
   }
 
-  synchronized void revive(int backend) {
+  synchronized void reviveBackend(int backend) {
     dead[backend] = false;
   }
 
@@ -188,7 +188,7 @@ final class ServiceTable {
 
   /** Deletes the sessions that have been idle for longer than the TTL, and returns their number. */
   synchronized int expire() {
-    if (config.type() == SessionType.NONE) {
+    if (config.type() == SimulatorSessionType.NONE) {
       return 0;
     }
     long limit = clock.getAsLong() - config.ttlSeconds();
@@ -197,37 +197,41 @@ final class ServiceTable {
 
   private int deleteAll(Predicate<Entry> which) {
     int before = sessions.size();
-    sessions.sweep(
+    sessions.forEachWithoutShrinking(
         entry -> {
           if (which.test(entry) && sessions.remove(entry.key) != null) {
-            gone(entry);
+            onSessionDeleted(entry);
           }
         });
     return before - sessions.size();
   }
 
-  private void gone(Entry entry) {
+  private void onSessionDeleted(Entry entry) {
     size = sessions.size();
-    announce(Announcer.DELETE, entry);
+    sendEvent(SimulatorEventSender.DELETE, entry);
   }
 
   /** Returns the sessions in the iteration order of Pound's hash table, which dumps also use. */
   synchronized List<Session> sessions() {
     List<Session> all = new ArrayList<>(sessions.size());
     sessions.forEach(
-        e -> all.add(new Session(listener, service, position(e), e.key, content(e), e.lastAccess)));
+        e ->
+            all.add(
+                new Session(
+                    listener, service, backendIndex(e), e.key, backendAddress(e), e.lastAccess)));
     return all;
   }
 
-  private void announce(int action, Entry e) {
-    announcer.announce(action, listener, service, position(e), e.key, content(e), e.lastAccess);
+  private void sendEvent(int action, Entry e) {
+    announcer.sendEvent(
+        action, listener, service, backendIndex(e), e.key, backendAddress(e), e.lastAccess);
   }
 
-  private static int position(Entry entry) {
+  private static int backendIndex(Entry entry) {
     return Math.max(0, entry.backend);
   }
 
-  private String content(Entry entry) {
+  private String backendAddress(Entry entry) {
     Farm.Backend emergency = config.emergency();
     return entry.backend == EMERGENCY && emergency != null
         ? emergency.content()
@@ -235,7 +239,7 @@ final class ServiceTable {
   }
 
   /** Truncates a key at the first NUL and to 127 bytes, as Pound does for HTTP requests. */
-  static byte[] requestKey(byte[] key) {
+  static byte[] truncateKey(byte[] key) {
     byte[] text = untilNul(key);
     return text.length <= MAX_REQUEST_KEY_BYTES ? text : Arrays.copyOf(text, MAX_REQUEST_KEY_BYTES);
   }

@@ -22,7 +22,7 @@ public record Session(
    * Formats the session as a line of the {@code dump} command: {@code L S B KEYHEX CONTENT
    * LASTACCESS}.
    */
-  public String line() {
+  public String toDumpLine() {
     return listener
         + " "
         + service

@@ -42,7 +42,7 @@ final class SessionHash {
       this.lastAccess = lastAccess;
     }
 
-    private boolean is(byte[] otherKey, long otherHash) {
+    private boolean hasKey(byte[] otherKey, long otherHash) {
       return hash == otherHash && Arrays.equals(key, otherKey);
     }
   }
@@ -74,7 +74,7 @@ final class SessionHash {
   @Nullable Entry find(byte[] key) {
     long hash = hash(key);
     for (Entry e = buckets[bucketOf(hash)]; e != null; e = e.next) {
-      if (e.is(key, hash)) {
+      if (e.hasKey(key, hash)) {
         return e;
       }
     }
@@ -86,13 +86,13 @@ final class SessionHash {
    * existed.
    */
   boolean put(Entry entry) {
-    if (load() >= SPLIT_LOAD) {
+    if (loadFactor() >= SPLIT_LOAD) {
       grow();
     }
     int bucket = bucketOf(entry.hash);
     Entry last = null;
     for (Entry e = buckets[bucket]; e != null; e = e.next) {
-      if (e.is(entry.key, entry.hash)) {
+      if (e.hasKey(entry.key, entry.hash)) {
         e.backend = entry.backend;
         e.lastAccess = entry.lastAccess;
         return true;
@@ -114,14 +114,14 @@ final class SessionHash {
     int bucket = bucketOf(hash);
     Entry before = null;
     for (Entry e = buckets[bucket]; e != null; before = e, e = e.next) {
-      if (e.is(key, hash)) {
+      if (e.hasKey(key, hash)) {
         if (before == null) {
           buckets[bucket] = e.next;
         } else {
           before.next = e.next;
         }
         size--;
-        if (inUse > MIN_BUCKETS && load() <= mergeLoad) {
+        if (inUse > MIN_BUCKETS && loadFactor() <= mergeLoad) {
           shrink();
         }
         return e;
@@ -148,7 +148,7 @@ final class SessionHash {
    * Like {@link #forEach}, but suppresses almost all bucket merges, so that the action can remove
    * many entries.
    */
-  void sweep(Consumer<Entry> action) {
+  void forEachWithoutShrinking(Consumer<Entry> action) {
     mergeLoad = 0;
     try {
       forEach(action);
@@ -157,7 +157,7 @@ final class SessionHash {
     }
   }
 
-  private long load() {
+  private long loadFactor() {
     return (long) size * LOAD_UNIT / inUse;
   }
 

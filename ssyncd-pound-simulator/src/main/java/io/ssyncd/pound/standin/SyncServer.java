@@ -36,11 +36,11 @@ final class SyncServer implements Closeable {
    * Free buffer space required before each read. No single read can fill it, so a frame sent in one
    * write is never split.
    */
-  private static final int WHOLE_READ_BYTES = READ_BYTES / 2;
+  private static final int MIN_FREE_READ_BYTES = READ_BYTES / 2;
 
   private final SyncStream stream;
-  private final RequestHandler handler;
-  private final Consumer<String> death;
+  private final SimulatorRequestHandler handler;
+  private final Consumer<String> onCrash;
   private final Selector selector;
   private final ServerSocketChannel server;
   private final Thread thread;
@@ -55,19 +55,19 @@ final class SyncServer implements Closeable {
   /**
    * Binds the socket, replacing any existing file.
    *
-   * @param death called at most once, on the receiving thread, with the reason for a crash
+   * @param onCrash called at most once, on the receiving thread, with the reason for a crash
    */
   SyncServer(
       Path path,
       SyncStream stream,
-      RequestHandler handler,
+      SimulatorRequestHandler handler,
       ReceiveBuffer buffer,
-      Consumer<String> death)
+      Consumer<String> onCrash)
       throws IOException {
     this.buffer = buffer;
     this.stream = stream;
     this.handler = handler;
-    this.death = death;
+    this.onCrash = onCrash;
     Files.deleteIfExists(path);
     this.selector = Selector.open();
     this.server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
@@ -93,7 +93,7 @@ final class SyncServer implements Closeable {
    * Stops or resumes reading, to simulate a busy Pound. New connections queue up to the listen
    * backlog.
    */
-  void stall(boolean value) {
+  void setStalled(boolean value) {
     stallLock.lock();
     try {
       stalled = value;
@@ -105,7 +105,7 @@ final class SyncServer implements Closeable {
 
   /** Stops reading from the socket after the given number of further session writes. */
   void stallAfterWrites(long more) {
-    stallAt = handler.writes() + more;
+    stallAt = handler.writeCount() + more;
   }
 
   private void run() {
@@ -114,16 +114,16 @@ final class SyncServer implements Closeable {
       while (!closed) {
         // The callback form of select() preserves epoll's order, so the channel that became ready
         // first is handled first.
-        selector.select(this::ready);
+        selector.select(this::handleReadyKey);
       }
-    } catch (DeathInThread e) {
+    } catch (UncheckedCrashException e) {
       reason = e.reason;
     } catch (IOException | RuntimeException e) {
       reason = "the receiving thread failed: " + e;
     }
     reason = closeAll(reason);
     if (reason != null) {
-      death.accept(reason);
+      onCrash.accept(reason);
     }
   }
 
@@ -143,7 +143,7 @@ final class SyncServer implements Closeable {
     }
   }
 
-  private void ready(SelectionKey key) {
+  private void handleReadyKey(SelectionKey key) {
     awaitResume();
     if (closed || !key.isValid()) {
       return;
@@ -156,8 +156,8 @@ final class SyncServer implements Closeable {
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
-    } catch (PoundDeath e) {
-      throw new DeathInThread(e);
+    } catch (PoundCrashException e) {
+      throw new UncheckedCrashException(e);
     }
   }
 
@@ -177,23 +177,23 @@ final class SyncServer implements Closeable {
     if (connection != null) {
       connection.configureBlocking(false);
       connection.register(selector, SelectionKey.OP_READ);
-      stream.accepted(connection);
+      stream.onConnectionAccepted(connection);
     }
   }
 
-  private void receive(SocketChannel connection) throws IOException, PoundDeath {
+  private void receive(SocketChannel connection) throws IOException, PoundCrashException {
     received.clear();
-    if (!fill(connection)) {
-      stream.closed();
+    if (!readAvailable(connection)) {
+      stream.onConnectionClosed();
       buffer.clear();
       connection.close();
       return;
     }
     buffer.append(received.flip());
     for (Request r = buffer.next(); r != null && !closed; r = buffer.next()) {
-      if (handler.writes() >= stallAt) {
+      if (handler.writeCount() >= stallAt) {
         stallAt = Long.MAX_VALUE;
-        stall(true);
+        setStalled(true);
         awaitResume();
       }
       handler.handle(r);
@@ -201,10 +201,10 @@ final class SyncServer implements Closeable {
   }
 
   /** Reads the available bytes. Returns false if the peer has hung up, even if data arrived too. */
-  private boolean fill(SocketChannel connection) {
+  private boolean readAvailable(SocketChannel connection) {
     try {
       int count = connection.read(received);
-      while (count > 0 && received.remaining() >= WHOLE_READ_BYTES) {
+      while (count > 0 && received.remaining() >= MIN_FREE_READ_BYTES) {
         count = connection.read(received);
       }
       return count >= 0;
@@ -222,7 +222,7 @@ final class SyncServer implements Closeable {
   public void close() {
     closed = true;
     stream.stop();
-    stall(false);
+    setStalled(false);
     selector.wakeup();
     if (Thread.currentThread() != thread) {
       join();
@@ -238,12 +238,12 @@ final class SyncServer implements Closeable {
   }
 
   /** Wraps a simulated crash so that it can propagate out of the selector's callback. */
-  private static final class DeathInThread extends RuntimeException {
+  private static final class UncheckedCrashException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     final String reason;
 
-    DeathInThread(PoundDeath cause) {
+    UncheckedCrashException(PoundCrashException cause) {
       super(cause);
       this.reason = String.valueOf(cause.getMessage());
     }

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe. A send blocks while the client is not reading.
  */
-final class SyncStream implements Announcer {
+final class SyncStream implements SimulatorEventSender {
   /** A frame has 29 fixed bytes, plus the farm name, key and content of at most 255 bytes each. */
   private static final int MAX_FRAME_BYTES = 29 + 3 * 255;
 
@@ -35,7 +35,7 @@ final class SyncStream implements Announcer {
   private volatile @Nullable SocketChannel current;
 
   private volatile boolean listening;
-  private volatile boolean deaf;
+  private volatile boolean disabledBySendFailure;
   private final AtomicInteger connections = new AtomicInteger();
   private volatile boolean stopped;
   private volatile boolean blocked;
@@ -45,14 +45,14 @@ final class SyncStream implements Announcer {
   }
 
   /** Redirects events to the new connection. No events are sent until a SYNC_REQUEST arrives. */
-  void accepted(SocketChannel connection) {
+  void onConnectionAccepted(SocketChannel connection) {
     current = connection;
     connections.incrementAndGet();
     listening = false;
   }
 
   /** Stops events to all clients, as Pound does when any one connection closes. */
-  void closed() {
+  void onConnectionClosed() {
     connections.set(0);
   }
 
@@ -60,33 +60,33 @@ final class SyncStream implements Announcer {
    * Enables or disables session events. SYNC_REQUEST enables them, and they are disabled while a
    * WRITE is handled.
    */
-  void listening(boolean value) {
+  void setSubscribed(boolean value) {
     listening = value;
   }
 
-  boolean listening() {
+  boolean isSubscribed() {
     return listening;
   }
 
   /** Returns whether a failed send has disabled session events permanently. */
-  boolean deaf() {
-    return deaf;
+  boolean isDisabledBySendFailure() {
+    return disabledBySendFailure;
   }
 
   /**
    * Returns the number of connections accepted since the last close, which may differ from the
    * number that are open.
    */
-  int connections() {
+  int connectionCount() {
     return connections.get();
   }
 
-  long sent() {
+  long sentFrameCount() {
     return sent.sum();
   }
 
   /** Returns whether a send is currently waiting for the client to read. */
-  boolean blocked() {
+  boolean isSendBlocked() {
     return blocked;
   }
 
@@ -96,14 +96,14 @@ final class SyncStream implements Announcer {
   }
 
   @Override
-  public void announce(
+  public void sendEvent(
       int action, int listener, int service, int backend, byte[] key, String content, long access) {
-    if (!listening || deaf || connections.get() < 1) {
+    if (!listening || disabledBySendFailure || connections.get() < 1) {
       return;
     }
     synchronized (frame) {
       SocketChannel to = current;
-      if (to == null || deaf) {
+      if (to == null || disabledBySendFailure) {
         return;
       }
       encode(action, listener, service, backend, key, content, access);
@@ -117,11 +117,11 @@ final class SyncStream implements Announcer {
     frame.put((byte) 0xef).put((byte) 0xab).put((byte) 6);
     // Pound always sends 5 in the length field, regardless of the frame's size.
     frame.putShort((short) 5).put((byte) action);
-    string(farm);
+    putLengthPrefixed(farm);
     frame.putInt(listener).putInt(service).putInt(backend);
-    string(key);
+    putLengthPrefixed(key);
     if (action != DELETE) {
-      string(content.getBytes(StandardCharsets.ISO_8859_1));
+      putLengthPrefixed(content.getBytes(StandardCharsets.ISO_8859_1));
       frame.putLong(access & 0xffff_ffffL);
     }
     frame.flip();
@@ -131,7 +131,7 @@ final class SyncStream implements Announcer {
    * Writes a length byte and the value. Like Pound, it omits both for an empty value; keys and
    * contents are never empty.
    */
-  private void string(byte[] value) {
+  private void putLengthPrefixed(byte[] value) {
     if (value.length > 0) {
       frame.put((byte) value.length).put(value);
     }
@@ -151,7 +151,7 @@ final class SyncStream implements Announcer {
     } catch (IOException e) {
       // Reproduce a Pound bug: after a send error such as EPIPE, Pound never sends session events
       // again.
-      deaf = !stopped;
+      disabledBySendFailure = !stopped;
       closeAfterFailure(to);
     } finally {
       blocked = false;

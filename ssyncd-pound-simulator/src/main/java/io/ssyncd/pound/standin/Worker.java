@@ -13,16 +13,16 @@ import java.util.function.Consumer;
  * event stream, socket and expiry timer.
  */
 final class Worker implements Closeable {
-  private final Tables tables;
+  private final SimulatorSessionTables tables;
   private final SyncStream stream;
-  private final RequestHandler handler;
+  private final SimulatorRequestHandler handler;
   private final SyncServer server;
   private final ScheduledThreadPoolExecutor sweeper;
 
   private Worker(
-      Tables tables,
+      SimulatorSessionTables tables,
       SyncStream stream,
-      RequestHandler handler,
+      SimulatorRequestHandler handler,
       SyncServer server,
       ScheduledThreadPoolExecutor sweeper) {
     this.tables = tables;
@@ -35,28 +35,29 @@ final class Worker implements Closeable {
   /**
    * Creates a worker and binds its socket.
    *
-   * @param death called at most once with the reason when the worker crashes
+   * @param onCrash called at most once with the reason when the worker crashes
    */
   static Worker open(
       Farm farm,
       Path socket,
-      PoundStandIn.Options options,
+      PoundSimulator.Options options,
       SplittableRandom random,
-      Consumer<String> death)
+      Consumer<String> onCrash)
       throws IOException {
     SyncStream stream = new SyncStream(farm.name());
-    Tables tables = new Tables(farm, stream, options.clock(), random);
-    RequestHandler handler = new RequestHandler(tables, stream);
-    ScheduledThreadPoolExecutor sweeper = sweeper(farm.name());
+    SimulatorSessionTables tables =
+        new SimulatorSessionTables(farm, stream, options.clock(), random);
+    SimulatorRequestHandler handler = new SimulatorRequestHandler(tables, stream);
+    ScheduledThreadPoolExecutor sweeper = newExpiryExecutor(farm.name());
     Consumer<String> end =
         reason -> {
           sweeper.shutdownNow();
-          death.accept(reason);
+          onCrash.accept(reason);
         };
     SyncServer server =
         new SyncServer(socket, stream, handler, new ReceiveBuffer(options.movesBuffer()), end);
     Worker worker = new Worker(tables, stream, handler, server, sweeper);
-    long millis = options.sweep().toMillis();
+    long millis = options.sweepInterval().toMillis();
     if (millis > 0) {
       var unused =
           sweeper.scheduleAtFixedRate(worker::expire, millis, millis, TimeUnit.MILLISECONDS);
@@ -69,7 +70,7 @@ final class Worker implements Closeable {
     server.start();
   }
 
-  private static ScheduledThreadPoolExecutor sweeper(String farm) {
+  private static ScheduledThreadPoolExecutor newExpiryExecutor(String farm) {
     return new ScheduledThreadPoolExecutor(
         1,
         work -> {
@@ -79,37 +80,37 @@ final class Worker implements Closeable {
         });
   }
 
-  Tables tables() {
+  SimulatorSessionTables tables() {
     return tables;
   }
 
   int expire() {
     int gone = 0;
-    for (ServiceTable service : tables.all()) {
+    for (ServiceTable service : tables.allServices()) {
       gone += service.expire();
     }
     return gone;
   }
 
-  void stall(boolean stalled) {
-    server.stall(stalled);
+  void setStalled(boolean stalled) {
+    server.setStalled(stalled);
   }
 
   void stallAfterWrites(long more) {
     server.stallAfterWrites(more);
   }
 
-  PoundStandIn.Stats stats() {
-    return new PoundStandIn.Stats(
-        stream.connections(),
-        stream.listening(),
-        stream.deaf(),
-        stream.blocked(),
-        stream.sent(),
-        handler.dumps(),
-        handler.writes(),
-        handler.dropped(),
-        handler.ignored());
+  PoundSimulator.Stats stats() {
+    return new PoundSimulator.Stats(
+        stream.connectionCount(),
+        stream.isSubscribed(),
+        stream.isDisabledBySendFailure(),
+        stream.isSendBlocked(),
+        stream.sentFrameCount(),
+        handler.dumpCount(),
+        handler.writeCount(),
+        handler.droppedCount(),
+        handler.ignoredCount());
   }
 
   @Override

@@ -1,6 +1,6 @@
 /**
  * A Pound simulator that crashes on the same inputs as the real Pound. Start with {@link
- * io.ssyncd.pound.standin.PoundStandIn}, which runs inside a JVM; {@link
+ * io.ssyncd.pound.standin.PoundSimulator}, which runs inside a JVM; {@link
  * io.ssyncd.pound.standin.Main} runs it as a separate process. The tests in {@code ssyncd-testkit}
  * check the simulator and the real Pound 2.8a.15 against the same contracts.
  *

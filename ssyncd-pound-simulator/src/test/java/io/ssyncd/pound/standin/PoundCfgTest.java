@@ -20,7 +20,7 @@ class PoundCfgTest {
   }
 
   @Test
-  void readsWhatTheProtocolShows() throws Exception {
+  void parsesListenersServicesAndBackends() throws Exception {
     Path services = Files.writeString(directory.resolve("more.cfg"), "Service\nEnd\n");
     Farm farm =
         read(
@@ -79,7 +79,7 @@ class PoundCfgTest {
     assertThat(farm.listeners().get(0).services()).hasSize(2);
     Farm.Service service = farm.listeners().get(0).services().get(0);
     assertThat(service.name()).isEqualTo("a b");
-    assertThat(service.type()).isEqualTo(SessionType.COOKIE);
+    assertThat(service.type()).isEqualTo(SimulatorSessionType.COOKIE);
     assertThat(service.ttlSeconds()).isEqualTo(300);
     assertThat(service.backends())
         .containsExactly(
@@ -92,7 +92,7 @@ class PoundCfgTest {
   }
 
   @Test
-  void whatIsWrittenIsReadAgain() throws Exception {
+  void writtenConfigurationRoundTrips() throws Exception {
     Farm farm =
         new Farm(
             "f1",
@@ -101,17 +101,17 @@ class PoundCfgTest {
                     "127.0.0.1",
                     8080,
                     List.of(
-                        new Farm.Service("", SessionType.NONE, "", 0, List.of()),
+                        new Farm.Service("", SimulatorSessionType.NONE, "", 0, List.of()),
                         new Farm.Service(
                             "s",
-                            SessionType.HEADER,
+                            SimulatorSessionType.HEADER,
                             "X-User",
                             60,
                             List.of(
                                 new Farm.Backend("10.0.0.1", 80, 2, true),
                                 new Farm.Backend(Farm.Backend.REDIRECT, 0, 1, false)),
                             Farm.Backend.of("10.0.0.3", 80))))),
-            List.of(new Farm.Service("g", SessionType.IP, "", 5, List.of())));
+            List.of(new Farm.Service("g", SimulatorSessionType.IP, "", 5, List.of())));
 
     assertThat(read(PoundCfgWriter.write(farm, "Daemon 0"))).isEqualTo(farm);
   }
@@ -126,14 +126,14 @@ class PoundCfgTest {
     "'Daemon 0\n', no Name",
     "'Include \"/nonexistent.cfg\"\n', cannot read",
   })
-  void errorsNameWhatIsWrong(String text, String message) {
+  void parseErrorsDescribeTheProblem(String text, String message) {
     assertThatThrownBy(() -> read(text))
         .isInstanceOf(PoundCfgException.class)
         .hasMessageContaining(message);
   }
 
   @Test
-  void aSpecGivesEveryBackendAnAddressOfItsOwn() throws PoundCfgException {
+  void farmSpecAssignsUniqueAddressToEachBackend() throws PoundCfgException {
     Farm farm = Farm.ofSpec("f1", "2x300,3x60/1x5");
 
     assertThat(farm.listeners()).hasSize(2);
@@ -154,7 +154,7 @@ class PoundCfgTest {
     "::ffff:192.0.2.7, 192.0.2.7",
     "/run/app.sock, '\u0001'",
   })
-  void contentIsWhatPoundWrites(String address, String content) {
-    assertThat(Addresses.content(address)).isEqualTo(content);
+  void formatsBackendAddressesLikePound(String address, String content) {
+    assertThat(PoundAddressFormat.toSessionContent(address)).isEqualTo(content);
   }
 }

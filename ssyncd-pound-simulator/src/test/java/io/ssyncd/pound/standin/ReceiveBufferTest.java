@@ -27,7 +27,7 @@ class ReceiveBufferTest {
 
   private ReceiveBuffer buffer = new ReceiveBuffer(false);
 
-  private List<Request> take(byte[] bytes) throws PoundDeath {
+  private List<Request> take(byte[] bytes) throws PoundCrashException {
     buffer.append(ByteBuffer.wrap(bytes));
     List<Request> requests = new ArrayList<>();
     for (Request r = buffer.next(); r != null; r = buffer.next()) {
@@ -53,7 +53,7 @@ class ReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void wholeFramesOneAfterTheOther(boolean moves) throws PoundDeath {
+  void parsesConsecutiveCompleteFrames(boolean moves) throws PoundCrashException {
     buffer = new ReceiveBuffer(moves);
     List<Request> requests = take(join(WRITE, SYNC, WRITE));
 
@@ -67,7 +67,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void aTrueShortLengthLetsAFrameComeInPieces() throws PoundDeath {
+  void reassemblesSplitFrameWithCorrectShortLength() throws PoundCrashException {
     assertThat(take(Arrays.copyOf(WRITE, 30))).isEmpty();
 
     assertThat(take(Arrays.copyOfRange(WRITE, 30, WRITE.length))).hasSize(1);
@@ -75,49 +75,49 @@ class ReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(ints = {5, 6, 20, 30, 42})
-  void aLengthOfFiveLetsItReadWhatHasNotCome(int at) {
+  void crashesOnPartialFrameWithLengthFive(int at) {
     byte[] frame = with(WRITE, 3, 5);
 
     assertThatThrownBy(() -> take(Arrays.copyOf(frame, at)))
-        .isInstanceOf(PoundDeath.class)
+        .isInstanceOf(PoundCrashException.class)
         .hasMessageContaining("only " + at + " ");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0x80, 0xab, 0xff})
-  void aLengthWithTheHighBitIsNegative(int low) {
+  void crashesOnPartialFrameWithHighBitInLength(int low) {
     assertThatThrownBy(() -> take(Arrays.copyOf(with(WRITE, 3, low), 30)))
-        .isInstanceOf(PoundDeath.class);
+        .isInstanceOf(PoundCrashException.class);
     assertThatThrownBy(() -> new ReceiveBufferTest().take(Arrays.copyOf(with(WRITE, 4, low), 30)))
-        .isInstanceOf(PoundDeath.class);
+        .isInstanceOf(PoundCrashException.class);
   }
 
   @Test
-  void aWholeFrameMayHaveAnyLengthThatIsNotTooLarge() throws PoundDeath {
+  void acceptsCompleteFrameWithUnderstatedLength() throws PoundCrashException {
     assertThat(take(with(WRITE, 3, 0))).hasSize(1);
     assertThat(take(with(WRITE, 3, 5))).hasSize(1);
     assertThat(take(with(WRITE, 3, 0xff))).hasSize(1);
   }
 
   @Test
-  void aLengthThatIsTooLargeWaitsForWhatFollows() throws PoundDeath {
+  void overstatedLengthWaitsForMoreBytes() throws PoundCrashException {
     assertThat(take(with(WRITE, 3, 50))).isEmpty();
     assertThat(take(SYNC)).extracting(Request::action).containsExactly(5, 1);
   }
 
   @Test
-  void textIsNoMagicAndWaitsForItsLength() throws PoundDeath {
+  void plainTextInputWaitsForMoreBytes() throws PoundCrashException {
     assertThat(take("GET / HTTP/1.1\r\n\r\n".getBytes(java.nio.charset.StandardCharsets.US_ASCII)))
         .isEmpty();
   }
 
   @Test
-  void theStartOfAFrameIsNotEnoughToKnowItsLength() {
-    assertThatThrownBy(() -> take(Arrays.copyOf(WRITE, 3))).isInstanceOf(PoundDeath.class);
+  void crashesOnTruncatedHeader() {
+    assertThatThrownBy(() -> take(Arrays.copyOf(WRITE, 3))).isInstanceOf(PoundCrashException.class);
   }
 
   @Test
-  void sizesOfZeroAreNotStrings() throws PoundDeath {
+  void zeroSizeKeyOrContentIsTreatedAsAbsent() throws PoundCrashException {
     byte[] noKey = join(Arrays.copyOf(WRITE, 21), new byte[1], Arrays.copyOfRange(WRITE, 25, 43));
     byte[] noContent =
         join(Arrays.copyOf(WRITE, 25), new byte[1], Arrays.copyOfRange(WRITE, 35, 43));
@@ -127,7 +127,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void clearForgetsAHalfFrame() throws PoundDeath {
+  void clearDiscardsPartialFrame() throws PoundCrashException {
     take(Arrays.copyOf(WRITE, 30));
     buffer.clear();
 
@@ -135,7 +135,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void manyFramesInManyPiecesDoNotGrowTheBuffer() throws PoundDeath {
+  void manyFramesInManyPiecesDoNotGrowTheBuffer() throws PoundCrashException {
     byte[] many = new byte[WRITE.length * 5_000];
     for (int i = 0; i < 5_000; i++) {
       System.arraycopy(WRITE, 0, many, i * WRITE.length, WRITE.length);
@@ -151,8 +151,8 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void moreThanTheBufferHoldsIsDeath() {
+  void crashesOnBufferOverflow() {
     assertThatThrownBy(() -> buffer.append(ByteBuffer.allocate(ReceiveBuffer.CAPACITY + 1)))
-        .isInstanceOf(PoundDeath.class);
+        .isInstanceOf(PoundCrashException.class);
   }
 }

@@ -34,7 +34,7 @@ class SessionHashTest {
   }
 
   @Test
-  void entriesComeInThePoundsOrder() {
+  void iteratesInSameOrderAsRealPound() {
     SessionHash hash = new SessionHash();
     for (int i = 0; i < 60; i++) {
       hash.put(new Entry(bytes("key-" + i), 0, 1));
@@ -51,7 +51,7 @@ class SessionHashTest {
   }
 
   @Test
-  void aSecondPutOfAKeyReplacesAndKeepsThePlace() {
+  void putOfExistingKeyReplacesValueAndKeepsOrder() {
     SessionHash hash = new SessionHash();
     hash.put(new Entry(bytes("a"), 0, 1));
     hash.put(new Entry(bytes("b"), 0, 1));
@@ -68,7 +68,7 @@ class SessionHashTest {
   }
 
   @Test
-  void holdsWhatAMapHoldsThroughGrowthAndShrinking() {
+  void behavesLikeHashMapWhileGrowingAndShrinking() {
     System.out.println("seed " + SEED);
     Random random = new Random(SEED);
     SessionHash hash = new SessionHash();
@@ -91,7 +91,7 @@ class SessionHashTest {
   }
 
   private static void sweepSome(SessionHash hash, Map<String, Long> map) {
-    hash.sweep(
+    hash.forEachWithoutShrinking(
         e -> {
           if (e.lastAccess % 3 == 0) {
             hash.remove(e.key);
@@ -110,12 +110,12 @@ class SessionHashTest {
   }
 
   @Test
-  void aSweepOfEverythingLeavesNothing() {
+  void sweepCanRemoveAllEntries() {
     SessionHash hash = new SessionHash();
     for (int i = 0; i < 5_000; i++) {
       hash.put(new Entry(bytes("key-" + i), 0, 1));
     }
-    hash.sweep(e -> hash.remove(e.key));
+    hash.forEachWithoutShrinking(e -> hash.remove(e.key));
 
     assertThat(hash.size()).isZero();
     assertThat(order(hash)).isEmpty();

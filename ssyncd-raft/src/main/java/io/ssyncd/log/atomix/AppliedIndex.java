@@ -9,17 +9,17 @@ import java.util.concurrent.Executor;
  * index.
  */
 final class AppliedIndex {
-  private final Executor completer;
+  private final Executor callbackExecutor;
   private final PriorityQueue<Waiter> waiters = new PriorityQueue<>();
   private volatile long index;
-  private volatile boolean awaited;
+  private volatile boolean hasWaiters;
 
   /**
-   * @param completer runs the waiters' callbacks, so that they cannot delay the state machine's
-   *     thread
+   * @param callbackExecutor runs the waiters' callbacks, so that they cannot delay the state
+   *     machine's thread
    */
-  AppliedIndex(Executor completer) {
-    this.completer = completer;
+  AppliedIndex(Executor callbackExecutor) {
+    this.callbackExecutor = callbackExecutor;
   }
 
   private record Waiter(long index, CompletableFuture<Long> done) implements Comparable<Waiter> {
@@ -34,32 +34,32 @@ final class AppliedIndex {
   }
 
   /** Records a newly applied index. Only the state machine's thread may call this. */
-  void reached(long newIndex) {
+  void advanceTo(long newIndex) {
     index = newIndex;
-    if (awaited) {
-      completer.execute(this::release);
+    if (hasWaiters) {
+      callbackExecutor.execute(this::completeReadyWaiters);
     }
   }
 
-  /** Returns a future that completes with {@code wanted} once that index has been applied. */
-  CompletableFuture<Long> when(long wanted) {
+  /** Returns a future that completes with {@code targetIndex} once that index has been applied. */
+  CompletableFuture<Long> whenApplied(long targetIndex) {
     CompletableFuture<Long> done = new CompletableFuture<>();
     synchronized (waiters) {
-      waiters.add(new Waiter(wanted, done));
-      awaited = true;
+      waiters.add(new Waiter(targetIndex, done));
+      hasWaiters = true;
     }
-    release();
+    completeReadyWaiters();
     return done;
   }
 
-  private void release() {
+  private void completeReadyWaiters() {
     while (true) {
       Waiter first;
       synchronized (waiters) {
         waiters.removeIf(waiter -> waiter.done.isDone());
         first = waiters.peek();
         if (first == null || first.index > index) {
-          awaited = first != null;
+          hasWaiters = first != null;
           return;
         }
         waiters.remove();

@@ -15,7 +15,7 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
-import io.ssyncd.log.atomix.net.Reach;
+import io.ssyncd.log.atomix.net.PartitionFilter;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -39,21 +39,21 @@ import org.jspecify.annotations.Nullable;
  * Raft guarantees that Atomix does not, and each documents the defect that it works around.
  */
 public final class AtomixLog implements ReplicatedLog {
-  private static final Duration HAND_OVER = Duration.ofSeconds(2);
+  private static final Duration CLOSE_TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
   private static final LogStatus NOT_STARTED =
       new LogStatus(Role.INACTIVE, null, 0, 0, 0, /* quorum= */ false);
-  private static final Duration TRANSFER = Duration.ofSeconds(5);
+  private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(5);
 
   private final LogConfig config;
   private final AtomixTuning tuning;
-  private final Reach reach;
-  private final Syncer.@Nullable Disk disk;
-  private final AtomicBoolean begun = new AtomicBoolean();
-  private volatile @Nullable Member started;
-  private volatile byte[] notice = new byte[0];
-  private volatile Comparator<LogMember> merit = LeadershipTransfer.BY_NAME;
-  private volatile @Nullable Questions questions;
+  private final PartitionFilter partitionFilter;
+  private final LogSyncer.@Nullable Disk disk;
+  private final AtomicBoolean startCalled = new AtomicBoolean();
+  private volatile @Nullable LocalRaftMember started;
+  private volatile byte[] statusMessage = new byte[0];
+  private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
+  private volatile @Nullable Questions requestHandler;
 
   /** Creates a log with the default tuning. */
   public AtomixLog(LogConfig config) {
@@ -62,18 +62,22 @@ public final class AtomixLog implements ReplicatedLog {
 
   /** Creates a log with custom tuning. */
   public AtomixLog(LogConfig config, AtomixTuning tuning) {
-    this(config, tuning, Reach.ALL, disk(config));
+    this(config, tuning, PartitionFilter.ALLOW_ALL, createDisk(config));
   }
 
   /** Creates a log in which a test can inject network and disk faults. */
-  AtomixLog(LogConfig config, AtomixTuning tuning, Reach reach, Syncer.@Nullable Disk disk) {
+  AtomixLog(
+      LogConfig config,
+      AtomixTuning tuning,
+      PartitionFilter partitionFilter,
+      LogSyncer.@Nullable Disk disk) {
     this.config = config;
     this.tuning = tuning;
-    this.reach = reach;
+    this.partitionFilter = partitionFilter;
     this.disk = disk;
   }
 
-  private static Syncer.@Nullable Disk disk(LogConfig config) {
+  private static LogSyncer.@Nullable Disk createDisk(LogConfig config) {
     return config.durability() == Durability.FSYNC
         ? new SegmentDisk(config.directory(), LogFiles.PREFIX)
         : null;
@@ -86,19 +90,20 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public void start(StateMachine machine, LogListener listener) throws LogRefusedException {
-    if (!begun.compareAndSet(false, true)) {
+    if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
-    Member member = new MemberStart(config, tuning, reach, disk).open(machine, listener);
-    member.peers.publish(notice);
-    member.preferHeirs(merit);
+    LocalRaftMember member =
+        new RaftMemberFactory(config, tuning, partitionFilter, disk).open(machine, listener);
+    member.peers.publish(statusMessage);
+    member.setSuccessorRanking(successorRanking);
     started = member;
-    Questions answers = questions;
-    if (answers != null) {
-      member.questions.answer(answers);
+    Questions registeredHandler = requestHandler;
+    if (registeredHandler != null) {
+      member.directRequests.registerHandler(registeredHandler);
     }
     try {
-      member.begin();
+      member.start();
     } catch (RuntimeException | TimeoutException e) {
       member.abort("startup failed");
       throw new LogRefusedException(
@@ -113,52 +118,53 @@ public final class AtomixLog implements ReplicatedLog {
    *     recover
    */
   public static SortedMap<String, LogConfig.MemberAddress> knownMembers(Path directory) {
-    byte[] kept = new SmallFile(directory, "members", Roster.MAX_BYTES).read();
-    return kept == null ? new TreeMap<>() : Roster.decode(kept).members();
+    byte[] stored = new ChecksummedFile(directory, "members", MemberList.MAX_BYTES).read();
+    return stored == null ? new TreeMap<>() : MemberList.decode(stored).members();
   }
 
   @Override
   public CompletableFuture<Committed> propose(byte[] entry) {
     if (entry.length > maxEntryBytes()) {
-      Member refuses = started;
-      if (refuses != null) {
-        refuses.counters.tooLarge.increment();
+      LocalRaftMember runningMember = started;
+      if (runningMember != null) {
+        runningMember.counters.tooLarge.increment();
       }
       throw new IllegalArgumentException(
           "the log entry has " + entry.length + " bytes, but the limit is " + maxEntryBytes());
     }
-    Member member = started;
+    LocalRaftMember member = started;
     if (member == null) {
-      return notRunning();
+      return failNotRunning();
     }
     return member
-        .line
-        .submit(Operation.proposal(entry, tuning.proposalTimeout()))
+        .proposals
+        .submit(PendingOperation.proposal(entry, tuning.proposalTimeout()))
         .thenApply(done -> new Committed(done.index(), Outcome.ofCode(done.result()[0] & 0xff)));
   }
 
   @Override
   public CompletableFuture<Long> barrier() {
-    Member member = started;
+    LocalRaftMember member = started;
     if (member == null) {
-      return notRunning();
+      return failNotRunning();
     }
     // Commit a no-op instead of using Atomix's linearizable query. A new Atomix leader serves
     // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
     // paper.
     return member
-        .line
-        .submit(Operation.barrier(tuning.proposalTimeout()))
+        .proposals
+        .submit(PendingOperation.barrier(tuning.proposalTimeout()))
         .thenCompose(
             done ->
                 member
                     .applied
-                    .when(ByteBuffer.wrap(done.result()).getLong())
+                    .whenApplied(ByteBuffer.wrap(done.result()).getLong())
                     .orTimeout(tuning.proposalTimeout().toMillis(), TimeUnit.MILLISECONDS))
-        .exceptionallyCompose(error -> CompletableFuture.failedFuture(unavailable(error)));
+        .exceptionallyCompose(
+            error -> CompletableFuture.failedFuture(toUnavailableException(error)));
   }
 
-  private static LogUnavailableException unavailable(Throwable error) {
+  private static LogUnavailableException toUnavailableException(Throwable error) {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     return cause instanceof LogUnavailableException known
@@ -174,11 +180,11 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public CompletableFuture<Void> snapshot() {
-    Member member = started;
-    if (member == null || member.hasEnded()) {
-      return notRunning();
+    LocalRaftMember member = started;
+    if (member == null || member.isStopped()) {
+      return failNotRunning();
     }
-    return member.embedding.snapshot(
+    return member.raftServer.takeSnapshot(
         () -> {
           // A snapshot is finalised only after a later entry is applied, so commit a no-op entry.
           var unused = barrier();
@@ -186,45 +192,47 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
-  public CompletableFuture<Void> transfer(String heir) {
-    Member member = started;
-    if (member == null || member.hasEnded()) {
-      return notRunning();
+  public CompletableFuture<Void> transfer(String successor) {
+    LocalRaftMember member = started;
+    if (member == null || member.isStopped()) {
+      return failNotRunning();
     }
-    if (!member.isKnown(heir)) {
+    if (!member.isMember(successor)) {
       return CompletableFuture.failedFuture(
-          new IllegalArgumentException(heir + " is not a member of this cluster"));
+          new IllegalArgumentException(successor + " is not a member of this cluster"));
     }
-    return new LeadershipTransfer(config, member).to(heir, TRANSFER);
+    return new LeadershipTransfer(config, member).transferTo(successor, TRANSFER_TIMEOUT);
   }
 
   @Override
   public boolean wasElectedAfterTimeout() {
-    Member member = started;
-    return member != null && !member.embedding.wasAskedToLead();
+    LocalRaftMember member = started;
+    return member != null && !member.raftServer.wasTakeoverRequested();
   }
 
   @Override
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
-    return change(() -> new RosterChange.Put(name, address), Member::changeWithoutForce);
+    return changeMembership(
+        () -> new MemberListChange.Put(name, address), LocalRaftMember::changeWithoutForce);
   }
 
   @Override
   public CompletableFuture<Void> removeMember(String name, boolean force) {
-    return change(
-        () -> new RosterChange.Remove(name), (member, remove) -> member.change(remove, force));
+    return changeMembership(
+        () -> new MemberListChange.Remove(name),
+        (member, remove) -> member.changeMembership(remove, force));
   }
 
-  private CompletableFuture<Void> change(
-      Supplier<RosterChange> change,
-      BiFunction<Member, RosterChange, CompletableFuture<Void>> submit) {
-    Member member = started;
-    if (member == null || member.hasEnded()) {
-      return notRunning();
+  private CompletableFuture<Void> changeMembership(
+      Supplier<MemberListChange> change,
+      BiFunction<LocalRaftMember, MemberListChange, CompletableFuture<Void>> submit) {
+    LocalRaftMember member = started;
+    if (member == null || member.isStopped()) {
+      return failNotRunning();
     }
     try {
       byte[] checked = change.get().encode();
-      return submit.apply(member, RosterChange.decode(checked));
+      return submit.apply(member, MemberListChange.decode(checked));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -232,45 +240,47 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public LogCursor read() {
-    Member member = started;
-    return new LogReading(
-        member == null || member.hasEnded() ? null : member.embedding, tuning.proposalTimeout());
+    LocalRaftMember member = started;
+    return new AtomixLogCursor(
+        member == null || member.isStopped() ? null : member.raftServer, tuning.proposalTimeout());
   }
 
   @Override
   public @Nullable String outside() {
-    Member member = started;
-    return member == null || member.hasEnded() ? null : member.outside();
+    LocalRaftMember member = started;
+    return member == null || member.isStopped() ? null : member.nonMemberReason();
   }
 
   @Override
   public @Nullable String failure(String other) {
-    Member member = started;
-    return member == null || member.hasEnded() ? null : member.failure(other);
+    LocalRaftMember member = started;
+    return member == null || member.isStopped() ? null : member.connectionFailure(other);
   }
 
   @Override
   public @Nullable Duration sinceLastContact(String other) {
-    Member member = started;
-    Peer peer = member == null ? null : member.peers.peer(other);
+    LocalRaftMember member = started;
+    RaftPeer peer = member == null ? null : member.peers.peer(other);
     return peer == null ? null : peer.sinceLastResponse();
   }
 
   @Override
   public LogStatus status() {
-    Member member = started;
+    LocalRaftMember member = started;
     return member == null ? NOT_STARTED : member.status();
   }
 
   @Override
   public Duration stalled() {
-    Member member = started;
-    return member == null || member.hasEnded() ? Duration.ZERO : member.embedding.stalled();
+    LocalRaftMember member = started;
+    return member == null || member.isStopped()
+        ? Duration.ZERO
+        : member.raftServer.timeSinceLastProgress();
   }
 
   @Override
   public List<LogMember> members() {
-    Member member = started;
+    LocalRaftMember member = started;
     if (member != null) {
       return member.members();
     }
@@ -295,80 +305,80 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public LogFigures figures() {
-    return new LogFiles(config).figures();
+    return new LogFiles(config).diskUsage();
   }
 
   @Override
   public Map<String, Long> counters() {
-    Member member = started;
+    LocalRaftMember member = started;
     return member == null ? Map.of() : member.counters();
   }
 
   @Override
   public List<LogWarning> warnings() {
-    Member member = started;
+    LocalRaftMember member = started;
     return member == null ? List.of() : member.warnings();
   }
 
   @Override
-  public void publish(byte[] newNotice) {
-    if (newNotice.length > MAX_NOTICE_BYTES) {
+  public void publish(byte[] newStatusMessage) {
+    if (newStatusMessage.length > MAX_NOTICE_BYTES) {
       throw new IllegalArgumentException(
           "the member status message has "
-              + newNotice.length
+              + newStatusMessage.length
               + " bytes, but the limit is "
               + MAX_NOTICE_BYTES);
     }
-    notice = newNotice.clone();
-    Member member = started;
+    statusMessage = newStatusMessage.clone();
+    LocalRaftMember member = started;
     if (member != null) {
-      member.peers.publish(newNotice);
+      member.peers.publish(newStatusMessage);
     }
   }
 
   @Override
-  public void preferHeirs(Comparator<LogMember> newMerit) {
-    merit = newMerit;
-    Member member = started;
+  public void preferHeirs(Comparator<LogMember> newRanking) {
+    successorRanking = newRanking;
+    LocalRaftMember member = started;
     if (member != null) {
-      member.preferHeirs(newMerit);
+      member.setSuccessorRanking(newRanking);
     }
   }
 
   @Override
   public CompletableFuture<byte[]> ask(String other, byte[] question) {
-    Member member = started;
-    if (member == null || member.hasEnded()) {
-      return notRunning();
+    LocalRaftMember member = started;
+    if (member == null || member.isStopped()) {
+      return failNotRunning();
     }
-    if (other.equals(config.member()) || !member.isKnown(other)) {
+    if (other.equals(config.member()) || !member.isMember(other)) {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(other + " is not one of the other members of this cluster"));
     }
-    return member.questions.ask(other, question);
+    return member.directRequests.sendRequest(other, question);
   }
 
   @Override
-  public void answer(Questions by) {
-    questions = by;
-    Member member = started;
-    if (member != null && !member.hasEnded()) {
-      member.questions.answer(by);
+  public void answer(Questions handler) {
+    requestHandler = handler;
+    LocalRaftMember member = started;
+    if (member != null && !member.isStopped()) {
+      member.directRequests.registerHandler(handler);
     }
   }
 
   @Override
   public void close() {
-    Member member = started;
+    LocalRaftMember member = started;
     if (member == null) {
       return;
     }
     try {
-      if (!member.hasEnded()) {
-        new LeadershipTransfer(config, member).handOver(HAND_OVER);
+      if (!member.isStopped()) {
+        new LeadershipTransfer(config, member).transferToBestSuccessor(CLOSE_TRANSFER_TIMEOUT);
       }
     } finally {
-      member.end("the Raft log is closed");
+      member.stop("the Raft log is closed");
     }
   }
 
@@ -377,13 +387,13 @@ public final class AtomixLog implements ReplicatedLog {
    * demonstrations.
    */
   public void abort() {
-    Member member = started;
+    LocalRaftMember member = started;
     if (member != null) {
       member.abort("the Raft log was stopped without a clean shutdown");
     }
   }
 
-  private static <T> CompletableFuture<T> notRunning() {
+  private static <T> CompletableFuture<T> failNotRunning() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
   }

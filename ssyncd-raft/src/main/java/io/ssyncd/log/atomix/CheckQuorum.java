@@ -27,8 +27,8 @@ final class CheckQuorum {
 
   private final RaftContext context;
   private final BooleanSupplier majorityResponds;
-  private final Duration patience;
-  private final Silence silence;
+  private final Duration stepDownTimeout;
+  private final ContactTimer contactTimer;
 
   /**
    * @param majorityResponds whether a majority responded within the last election timeout
@@ -37,16 +37,17 @@ final class CheckQuorum {
     this.context = context;
     this.majorityResponds = majorityResponds;
     Duration timeout = context.getElectionTimeout();
-    this.patience = RequestTimeout.forElectionTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
-    this.silence = new Silence(patience, timeout, now);
+    this.stepDownTimeout =
+        RequestTimeout.forElectionTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
+    this.contactTimer = new ContactTimer(stepDownTimeout, timeout, now);
   }
 
   void tick(long now) {
-    boolean leads = context.getRole() == RaftServer.Role.LEADER;
-    if (silence.tooLong(!leads || majorityResponds.getAsBoolean(), now)) {
+    boolean isLeader = context.getRole() == RaftServer.Role.LEADER;
+    if (contactTimer.checkExpired(!isLeader || majorityResponds.getAsBoolean(), now)) {
       log.info(
           "This leader has had no response from a quorum for {} ms and is stepping down.",
-          patience.toMillis());
+          stepDownTimeout.toMillis());
       context.setLeader(null);
       context.transition(RaftServer.Role.FOLLOWER);
     }

@@ -15,7 +15,7 @@ final class ClockSamples {
   static final int WINDOW = 16;
 
   /** The maximum drift in microseconds that NTP slewing can explain within the sample window. */
-  private static final long SLEWED = 5_000;
+  private static final long SLEW_TOLERANCE_MICROS = 5_000;
 
   private final long[] offsets = new long[WINDOW];
   private final long[] delays = new long[WINDOW];
@@ -26,11 +26,11 @@ final class ClockSamples {
    *
    * @param sent the local monotonic time when the request was sent
    * @param received the remote wall-clock time when the request arrived
-   * @param answered the remote wall-clock time when the response was sent
+   * @param responded the remote wall-clock time when the response was sent
    * @param returned the local monotonic time when the response arrived
    */
-  void add(long sent, long received, long answered, long returned) {
-    long delay = returned - sent - (answered - received);
+  void add(long sent, long received, long responded, long returned) {
+    long delay = returned - sent - (responded - received);
     if (delay < 0) {
       // A negative round-trip time means that the remote clock was stepped during the exchange.
       return;
@@ -38,9 +38,9 @@ final class ClockSamples {
     // This equals NTP's mean of two differences, but avoids their sum, which could overflow.
     long offset = received - sent - delay / 2;
     if (count > 0) {
-      int best = best();
-      long apart = Math.abs(offset - offsets[best]);
-      if (apart > (delay + delays[best]) / 2 + SLEWED) {
+      int best = indexOfShortestDelay();
+      long deviation = Math.abs(offset - offsets[best]);
+      if (deviation > (delay + delays[best]) / 2 + SLEW_TOLERANCE_MICROS) {
         count = 0;
       }
     }
@@ -52,18 +52,20 @@ final class ClockSamples {
   /**
    * Returns how far the remote wall clock is ahead of the local one, or null without a sample.
    *
-   * @param wallAhead the local wall-clock time minus the local monotonic time, in microseconds
+   * @param wallMinusMonotonicMicros the local wall-clock time minus the local monotonic time, in
+   *     microseconds
    */
-  @Nullable ClockOffset offset(long wallAhead) {
+  @Nullable ClockOffset offset(long wallMinusMonotonicMicros) {
     if (count == 0) {
       return null;
     }
-    int best = best();
+    int best = indexOfShortestDelay();
     return new ClockOffset(
-        Duration.ofNanos((offsets[best] - wallAhead) * 1000), Duration.ofNanos(delays[best] * 500));
+        Duration.ofNanos((offsets[best] - wallMinusMonotonicMicros) * 1000),
+        Duration.ofNanos(delays[best] * 500));
   }
 
-  private int best() {
+  private int indexOfShortestDelay() {
     int best = 0;
     for (int i = 1; i < Math.min(count, WINDOW); i++) {
       if (delays[i] < delays[best]) {

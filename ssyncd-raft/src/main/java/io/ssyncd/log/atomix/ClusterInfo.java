@@ -18,14 +18,19 @@ import java.util.TreeMap;
  *
  * @param formed whether the responder has a Raft configuration and a non-empty log
  * @param term the responder's current term
- * @param end the responder's last log entry
+ * @param lastEntry the responder's last log entry
  * @param configuration the Raft configuration, valid only if {@code formed} is true
  * @param roster the desired members and their addresses
  */
-record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuration, Roster roster) {
+record ClusterInfo(
+    boolean formed,
+    long term,
+    LastEntry lastEntry,
+    RaftConfiguration configuration,
+    MemberList roster) {
   private static final byte VERSION = 1;
   private static final int MAX_BYTES =
-      2 + 8 + 16 + 24 + 1 + LogConfig.MAX_MEMBERS * 257 + Roster.MAX_BYTES;
+      2 + 8 + 16 + 24 + 1 + LogConfig.MAX_MEMBERS * 257 + MemberList.MAX_BYTES;
 
   /**
    * A serialisable copy of a Raft cluster configuration.
@@ -35,15 +40,16 @@ record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuratio
    * @param time the timestamp of that entry, in milliseconds since 1970
    * @param types the Atomix member type of each member, by name
    */
-  record Voters(long index, long term, long time, Map<String, RaftMember.Type> types) {
-    static final Voters NONE = new Voters(0, 0, 1, Map.of());
+  record RaftConfiguration(long index, long term, long time, Map<String, RaftMember.Type> types) {
+    static final RaftConfiguration NONE = new RaftConfiguration(0, 0, 1, Map.of());
 
-    static Voters of(Configuration configuration) {
+    static RaftConfiguration of(Configuration configuration) {
       Map<String, RaftMember.Type> types = new TreeMap<>();
       configuration
           .members()
           .forEach(member -> types.put(member.memberId().id(), member.getType()));
-      return new Voters(configuration.index(), configuration.term(), configuration.time(), types);
+      return new RaftConfiguration(
+          configuration.index(), configuration.term(), configuration.time(), types);
     }
 
     Configuration toConfiguration() {
@@ -55,22 +61,24 @@ record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuratio
       return new Configuration(index, term, time, members);
     }
 
-    boolean votes(String name) {
+    boolean isVoter(String name) {
       return types.get(name) == RaftMember.Type.ACTIVE;
     }
 
     List<String> voters() {
-      return types.keySet().stream().filter(this::votes).toList();
+      return types.keySet().stream().filter(this::isVoter).toList();
     }
   }
 
   byte[] encode() {
-    FieldWriter to = new FieldWriter().u8(VERSION).flag(formed);
-    to.i64(term).i64(end.term()).i64(end.index());
-    to.i64(configuration.index()).i64(configuration.term()).i64(configuration.time());
-    to.u8(configuration.types().size());
-    configuration.types().forEach((name, type) -> to.name(name).u8(type.ordinal()));
-    return to.bytes(roster.encode()).written();
+    FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(formed);
+    to.writeI64(term).writeI64(lastEntry.term()).writeI64(lastEntry.index());
+    to.writeI64(configuration.index())
+        .writeI64(configuration.term())
+        .writeI64(configuration.time());
+    to.writeU8(configuration.types().size());
+    configuration.types().forEach((name, type) -> to.writeName(name).writeU8(type.ordinal()));
+    return to.writeBytes(roster.encode()).toByteArray();
   }
 
   /**
@@ -80,23 +88,23 @@ record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuratio
    */
   static ClusterInfo decode(byte[] bytes) {
     FieldReader from =
-        new FieldReader("the cluster state message", bytes, MAX_BYTES).version(VERSION);
+        new FieldReader("the cluster state message", bytes, MAX_BYTES).requireVersion(VERSION);
     return new ClusterInfo(
-        from.flag(),
-        from.i64(),
-        new LastEntry(from.i64(), from.i64()),
-        voters(from),
-        Roster.decode(from.rest()));
+        from.readBoolean(),
+        from.readI64(),
+        new LastEntry(from.readI64(), from.readI64()),
+        readConfiguration(from),
+        MemberList.decode(from.readRemaining()));
   }
 
-  private static Voters voters(FieldReader from) {
-    long index = from.i64();
-    long term = from.i64();
-    long time = from.i64();
+  private static RaftConfiguration readConfiguration(FieldReader from) {
+    long index = from.readI64();
+    long term = from.readI64();
+    long time = from.readI64();
     Map<String, RaftMember.Type> types = new TreeMap<>();
-    for (int left = from.u8(); left > 0; left--) {
-      types.put(from.name(), from.oneOf(RaftMember.Type.values()));
+    for (int left = from.readU8(); left > 0; left--) {
+      types.put(from.readName(), from.readEnum(RaftMember.Type.values()));
     }
-    return new Voters(index, term, time, types);
+    return new RaftConfiguration(index, term, time, types);
   }
 }

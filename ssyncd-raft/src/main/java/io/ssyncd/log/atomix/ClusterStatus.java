@@ -20,85 +20,88 @@ final class ClusterStatus {
   private static final int QUORUM_TIMEOUTS = 2;
 
   private final LogConfig config;
-  private final Duration stale;
+  private final Duration maxCommitAge;
   private final Membership membership;
-  private final Embedding embedding;
-  private final Peers peers;
-  private final HeardTimes heard;
+  private final EmbeddedRaftServer raftServer;
+  private final RaftPeerProber peers;
+  private final LastContactTracker lastContact;
   private final AppliedIndex applied;
 
   /**
-   * @param stale the time without a commit after which the status reports that there is no quorum
+   * @param maxCommitAge the time without a commit after which the status reports that there is no
+   *     quorum
    */
   ClusterStatus(
       LogConfig config,
-      Duration stale,
+      Duration maxCommitAge,
       Membership membership,
-      Embedding embedding,
-      Peers peers,
-      HeardTimes heard,
+      EmbeddedRaftServer raftServer,
+      RaftPeerProber peers,
+      LastContactTracker lastContact,
       AppliedIndex applied) {
     this.config = config;
-    this.stale = stale;
+    this.maxCommitAge = maxCommitAge;
     this.membership = membership;
-    this.embedding = embedding;
+    this.raftServer = raftServer;
     this.peers = peers;
-    this.heard = heard;
+    this.lastContact = lastContact;
     this.applied = applied;
   }
 
   /** Implements {@link io.ssyncd.log.ReplicatedLog#status}. */
   LogStatus status() {
-    View view = embedding.view();
-    long appliedIndex = embedding.appliedIndex(applied.get());
+    RaftView view = raftServer.view();
+    long appliedIndex = raftServer.appliedIndex(applied.get());
     return new LogStatus(
         view.role(),
         view.leader(),
         view.term(),
-        Math.max(appliedIndex, embedding.commitIndex()),
+        Math.max(appliedIndex, raftServer.commitIndex()),
         appliedIndex,
-        quorum(view));
+        hasQuorum(view));
   }
 
-  private boolean quorum(View view) {
+  private boolean hasQuorum(RaftView view) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
     String leader = view.leader();
-    if (leader == null || !heard.committedWithin(view.term(), stale)) {
+    if (leader == null || !lastContact.hasCommittedWithin(view.term(), maxCommitAge)) {
       return false;
     }
     if (view.role() != Role.LEADER) {
-      return heard.within(leader, window);
+      return lastContact.hadContactWithin(leader, window);
     }
-    return heard.majorityWithin(embedding.voters(), config.member(), window);
+    return lastContact.hadQuorumContactWithin(raftServer.voters(), config.member(), window);
   }
 
   /** Implements {@link io.ssyncd.log.ReplicatedLog#members}. */
   List<LogMember> members() {
-    View view = embedding.view();
-    List<String> voters = embedding.voters();
+    RaftView view = raftServer.view();
+    List<String> voters = raftServer.voters();
     Map<String, LogConfig.MemberAddress> known =
-        membership.inside() ? membership.roster().members() : config.members();
+        membership.includesLocalMember() ? membership.roster().members() : config.members();
     List<LogMember> members = new ArrayList<>();
     // A member that has not joined yet has no Raft configuration, so it reports every known member
     // as a voter.
-    boolean told = voters.isEmpty();
+    boolean votersUnknown = voters.isEmpty();
     known.forEach(
-        (name, where) -> members.add(member(name, where, told || voters.contains(name), view)));
+        (name, address) ->
+            members.add(toLogMember(name, address, votersUnknown || voters.contains(name), view)));
     return members;
   }
 
-  private LogMember member(String name, LogConfig.MemberAddress where, boolean voter, View view) {
+  private LogMember toLogMember(
+      String name, LogConfig.MemberAddress address, boolean voter, RaftView view) {
     boolean self = name.equals(config.member());
-    Peer peer = peers.peer(name);
-    Role others = name.equals(view.leader()) ? Role.LEADER : Role.FOLLOWER;
+    RaftPeer peer = peers.peer(name);
+    Role remoteRole = name.equals(view.leader()) ? Role.LEADER : Role.FOLLOWER;
     return new LogMember(
         name,
-        where.text(),
-        where.witness(),
+        address.text(),
+        address.witness(),
         voter,
-        self ? view.role() : others,
-        self || peers.reachable(name),
+        self ? view.role() : remoteRole,
+        self || peers.isReachable(name),
         self ? ClockOffset.NONE : peers.clockOffset(name),
-        self ? peers.ownNotice() : peer == null ? null : peer.notice());
+        self ? peers.ownStatusMessage() : peer == null ? null : peer.statusMessage());
   }
 }

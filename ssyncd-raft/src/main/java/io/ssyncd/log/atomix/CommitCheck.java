@@ -9,16 +9,16 @@ import io.atomix.protocols.raft.impl.RaftContext;
  * heartbeat responses. If that response is lost for a new cluster's first entry, the cluster would
  * hang forever, because Atomix accepts no requests until that entry is committed.
  *
- * <p>Also reports commit progress to {@link HeardTimes}. Runs on the Raft thread.
+ * <p>Also reports commit progress to {@link LastContactTracker}. Runs on the Raft thread.
  */
 final class CommitCheck {
   private final RaftContext context;
-  private final HeardTimes heard;
-  private final LeaderAppends appends;
+  private final LastContactTracker lastContact;
+  private final LeaderAppenderAccess appends;
 
-  CommitCheck(RaftContext context, HeardTimes heard, LeaderAppends appends) {
+  CommitCheck(RaftContext context, LastContactTracker lastContact, LeaderAppenderAccess appends) {
     this.context = context;
-    this.heard = heard;
+    this.lastContact = lastContact;
     this.appends = appends;
   }
 
@@ -27,8 +27,8 @@ final class CommitCheck {
       return;
     }
     if (context.getCommitIndex() < context.getLogWriter().getLastIndex()) {
-      appends.commit();
+      appends.commitReplicatedEntries();
     }
-    heard.leaderCommitted(context.getTerm(), context.getCommitIndex());
+    lastContact.leaderCommitted(context.getTerm(), context.getCommitIndex());
   }
 }

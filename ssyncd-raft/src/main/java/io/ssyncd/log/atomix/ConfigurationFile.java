@@ -4,7 +4,7 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.storage.system.Configuration;
 import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.log.atomix.disk.Rejoin;
+import io.ssyncd.log.atomix.disk.RejoinInstructions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -34,17 +34,17 @@ final class ConfigurationFile {
 
   private final Path directory;
   private final Path file;
-  private final SmallFile copy;
+  private final ChecksummedFile backupCopy;
 
   private ConfigurationFile(Path directory) {
     this.directory = directory;
     this.file = directory.resolve(LogFiles.PREFIX + ".conf");
-    this.copy = copy(directory);
+    this.backupCopy = backupFile(directory);
   }
 
   /** Returns the checksummed backup copy of Atomix's membership file. */
-  static SmallFile copy(Path directory) {
-    return new SmallFile(directory, "configuration", MAX_BYTES);
+  static ChecksummedFile backupFile(Path directory) {
+    return new ChecksummedFile(directory, "configuration", MAX_BYTES);
   }
 
   /**
@@ -54,8 +54,8 @@ final class ConfigurationFile {
    * @param directory the log directory
    * @throws LogRefusedException if neither file is valid, or the repair cannot be written
    */
-  static void check(Path directory) throws LogRefusedException {
-    new ConfigurationFile(directory).check();
+  static void verifyAndRepair(Path directory) throws LogRefusedException {
+    new ConfigurationFile(directory).verifyAndRepair();
   }
 
   /**
@@ -65,30 +65,30 @@ final class ConfigurationFile {
    * @throws LogRefusedException if the files cannot be written
    */
   static void replace(Path directory, byte[] members) throws LogRefusedException {
-    ConfigurationFile both = new ConfigurationFile(directory);
-    both.copy.write(members);
-    both.rewrite(members);
+    ConfigurationFile configurationFile = new ConfigurationFile(directory);
+    configurationFile.backupCopy.write(members);
+    configurationFile.rewrite(members);
   }
 
-  private void check() throws LogRefusedException {
-    byte[] kept = kept();
+  private void verifyAndRepair() throws LogRefusedException {
+    byte[] backupContent = readBackup();
     try {
-      byte[] found = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
-      if (kept == null) {
-        copy.write(members(found));
-      } else if (!Arrays.equals(kept, content(found))) {
+      byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
+      if (backupContent == null) {
+        backupCopy.write(requireValidContent(stored));
+      } else if (!Arrays.equals(backupContent, extractContent(stored))) {
         log.warn(
             "The membership file {} differs from its backup copy. Restoring it from {}.",
             file,
-            copy.path());
-        rewrite(kept);
+            backupCopy.path());
+        rewrite(backupContent);
       }
     } catch (NoSuchFileException e) {
-      if (kept == null) {
-        throw refused("the file is missing although a Raft log exists");
+      if (backupContent == null) {
+        throw unreadableException("the file is missing although a Raft log exists");
       }
-      log.warn("The membership file {} is missing. Restoring it from {}.", file, copy.path());
-      rewrite(kept);
+      log.warn("The membership file {} is missing. Restoring it from {}.", file, backupCopy.path());
+      rewrite(backupContent);
     } catch (IOException e) {
       throw new LogRefusedException("Cannot read the membership file " + file + ": " + e, e);
     } catch (UncheckedIOException e) {
@@ -97,9 +97,9 @@ final class ConfigurationFile {
   }
 
   /** Returns the content of the backup copy, or null if the copy is missing or unreadable. */
-  private byte @Nullable [] kept() {
+  private byte @Nullable [] readBackup() {
     try {
-      return copy.read();
+      return backupCopy.read();
     } catch (UncheckedIOException e) {
       log.warn(
           "The membership file {} cannot be checked against its backup copy, because the copy is"
@@ -122,30 +122,30 @@ final class ConfigurationFile {
     }
   }
 
-  private LogRefusedException refused(String problem) {
+  private LogRefusedException unreadableException(String problem) {
     return new LogRefusedException(
         "Cannot read the member list from "
             + file
             + ": "
             + problem
             + ". "
-            + Rejoin.text(directory));
+            + RejoinInstructions.forDirectory(directory));
   }
 
   /**
    * Returns the serialised Raft configuration from the file's bytes, and throws if it is invalid.
    */
-  private byte[] members(byte[] found) throws LogRefusedException {
-    String problem = problem(found);
-    byte[] content = content(found);
+  private byte[] requireValidContent(byte[] stored) throws LogRefusedException {
+    String problem = findProblem(stored);
+    byte[] content = extractContent(stored);
     if (problem != null || content == null) {
-      throw refused(String.valueOf(problem));
+      throw unreadableException(String.valueOf(problem));
     }
     return content;
   }
 
   /** Returns the payload that follows the file's header, or null if the header is invalid. */
-  private static byte @Nullable [] content(byte[] bytes) {
+  private static byte @Nullable [] extractContent(byte[] bytes) {
     ByteBuffer in = ByteBuffer.wrap(bytes);
     if (in.remaining() < HEADER_BYTES || in.get() != 1) {
       return null;
@@ -156,29 +156,29 @@ final class ConfigurationFile {
         : Arrays.copyOfRange(bytes, HEADER_BYTES, HEADER_BYTES + length);
   }
 
-  private static @Nullable String problem(byte[] bytes) {
-    byte[] encoded = content(bytes);
+  private static @Nullable String findProblem(byte[] bytes) {
+    byte[] encoded = extractContent(bytes);
     if (encoded == null) {
       return "the file is truncated or its header is damaged";
     }
     try {
-      Configuration found = Serializer.using(RaftTypes.STORAGE).decode(encoded);
-      return problem(found);
+      Configuration stored = Serializer.using(RaftTypes.STORAGE).decode(encoded);
+      return findProblem(stored);
     } catch (RuntimeException e) {
       // The serializer can throw any runtime exception for corrupt input.
       return "the file cannot be decoded (" + e + ")";
     }
   }
 
-  private static @Nullable String problem(Configuration found) {
-    if (found.index() < 0 || found.term() < 0 || found.members().isEmpty()) {
+  private static @Nullable String findProblem(Configuration stored) {
+    if (stored.index() < 0 || stored.term() < 0 || stored.members().isEmpty()) {
       return "the member list is empty, or its index ("
-          + found.index()
+          + stored.index()
           + ") or term ("
-          + found.term()
+          + stored.term()
           + ") is negative";
     }
-    for (RaftMember member : found.members()) {
+    for (RaftMember member : stored.members()) {
       if (!NAME.matcher(member.memberId().id()).matches() || member.getType() == null) {
         return "a member has an invalid name or no type";
       }

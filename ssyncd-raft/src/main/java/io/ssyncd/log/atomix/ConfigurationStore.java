@@ -13,17 +13,17 @@ import io.atomix.utils.serializer.Serializer;
  * <p>Used on the Raft thread.
  */
 final class ConfigurationStore extends MetaStore {
-  private final SmallFile copy;
+  private final ChecksummedFile backupCopy;
   private final Serializer serializer = Serializer.using(RaftTypes.STORAGE);
 
   ConfigurationStore(RaftStorage storage) {
     super(storage, Serializer.using(RaftTypes.STORAGE));
-    this.copy = ConfigurationFile.copy(storage.directory().toPath());
+    this.backupCopy = ConfigurationFile.backupFile(storage.directory().toPath());
   }
 
   @Override
   public synchronized void storeConfiguration(Configuration configuration) {
-    copy.write(serializer.encode(configuration));
+    backupCopy.write(serializer.encode(configuration));
     super.storeConfiguration(configuration);
   }
 }

@@ -12,107 +12,110 @@ import java.util.TreeMap;
  * allocated. Malformed input causes an {@link IllegalArgumentException} that describes the error.
  */
 final class FieldReader {
-  private final String what;
-  private final ByteBuffer from;
+  private final String messageName;
+  private final ByteBuffer buffer;
 
   /**
-   * @param what the name of the message for error texts, such as {@code the member list}
-   * @param most the maximum valid message size in bytes
+   * @param messageName the name of the message for error texts, such as {@code the member list}
+   * @param maxBytes the maximum valid message size in bytes
    */
-  FieldReader(String what, byte[] bytes, int most) {
-    this.what = what;
-    this.from = ByteBuffer.wrap(bytes);
-    if (bytes.length > most) {
-      throw wrong("is too long (" + bytes.length + " bytes)");
+  FieldReader(String messageName, byte[] bytes, int maxBytes) {
+    this.messageName = messageName;
+    this.buffer = ByteBuffer.wrap(bytes);
+    if (bytes.length > maxBytes) {
+      throw malformedException("is too long (" + bytes.length + " bytes)");
     }
   }
 
   /** Reads the version byte, and throws if it is not the expected version. */
-  FieldReader version(int known) {
-    int version = u8();
-    if (version != known) {
-      throw wrong("has the unsupported version " + version);
+  FieldReader requireVersion(int expectedVersion) {
+    int version = readU8();
+    if (version != expectedVersion) {
+      throw malformedException("has the unsupported version " + version);
     }
     return this;
   }
 
-  int u8() {
-    return next(1).get() & 0xff;
+  int readU8() {
+    return requireRemaining(1).get() & 0xff;
   }
 
-  boolean flag() {
-    return u8() != 0;
+  boolean readBoolean() {
+    return readU8() != 0;
   }
 
-  int u16() {
-    return next(Short.BYTES).getShort() & 0xffff;
+  int readU16() {
+    return requireRemaining(Short.BYTES).getShort() & 0xffff;
   }
 
-  long i64() {
-    return next(Long.BYTES).getLong();
+  long readI64() {
+    return requireRemaining(Long.BYTES).getLong();
   }
 
   /** Reads a one-byte ordinal, and returns the array element at that position. */
-  <T> T oneOf(T[] all) {
-    int which = u8();
-    if (which >= all.length) {
-      throw wrong(
-          "has the code " + which + " in a field whose highest valid code is " + (all.length - 1));
+  <T> T readEnum(T[] all) {
+    int ordinal = readU8();
+    if (ordinal >= all.length) {
+      throw malformedException(
+          "has the code "
+              + ordinal
+              + " in a field whose highest valid code is "
+              + (all.length - 1));
     }
-    return all[which];
+    return all[ordinal];
   }
 
-  byte[] bytes(int length) {
-    ByteBuffer next = next(length);
+  byte[] readBytes(int length) {
+    ByteBuffer next = requireRemaining(length);
     byte[] bytes = new byte[length];
     next.get(bytes);
     return bytes;
   }
 
   /** Reads all remaining bytes. */
-  byte[] rest() {
-    return bytes(from.remaining());
+  byte[] readRemaining() {
+    return readBytes(buffer.remaining());
   }
 
-  String text(int length) {
-    return new String(bytes(length), StandardCharsets.UTF_8);
+  String readString(int length) {
+    return new String(readBytes(length), StandardCharsets.UTF_8);
   }
 
-  String name() {
-    return text(u8());
+  String readName() {
+    return readString(readU8());
   }
 
-  MemberAddress address() {
-    return new MemberAddress(name(), u16(), flag());
+  MemberAddress readAddress() {
+    return new MemberAddress(readName(), readU16(), readBoolean());
   }
 
-  SortedMap<String, MemberAddress> members() {
-    int count = u8();
+  SortedMap<String, MemberAddress> readMembers() {
+    int count = readU8();
     if (count > LogConfig.MAX_MEMBERS) {
-      throw wrong("lists too many members (" + count + ")");
+      throw malformedException("lists too many members (" + count + ")");
     }
     SortedMap<String, MemberAddress> members = new TreeMap<>();
     for (int i = 0; i < count; i++) {
-      members.put(name(), address());
+      members.put(readName(), readAddress());
     }
     return members;
   }
 
   /** Throws if any unread bytes remain. */
-  void end() {
-    if (from.hasRemaining()) {
-      throw wrong("has " + from.remaining() + " unexpected trailing bytes");
+  void requireEnd() {
+    if (buffer.hasRemaining()) {
+      throw malformedException("has " + buffer.remaining() + " unexpected trailing bytes");
     }
   }
 
-  private ByteBuffer next(int length) {
-    if (length > from.remaining()) {
-      throw wrong("is truncated after " + from.limit() + " bytes");
+  private ByteBuffer requireRemaining(int length) {
+    if (length > buffer.remaining()) {
+      throw malformedException("is truncated after " + buffer.limit() + " bytes");
     }
-    return from;
+    return buffer;
   }
 
-  private IllegalArgumentException wrong(String how) {
-    return new IllegalArgumentException(what + " " + how);
+  private IllegalArgumentException malformedException(String problem) {
+    return new IllegalArgumentException(messageName + " " + problem);
   }
 }

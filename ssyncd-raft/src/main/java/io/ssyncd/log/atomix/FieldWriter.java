@@ -12,54 +12,54 @@ import java.util.SortedMap;
  * version number.
  */
 final class FieldWriter {
-  private final ByteArrayOutputStream to = new ByteArrayOutputStream();
+  private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
-  FieldWriter u8(int value) {
-    to.write(value);
+  FieldWriter writeU8(int value) {
+    out.write(value);
     return this;
   }
 
-  FieldWriter flag(boolean value) {
-    return u8(value ? 1 : 0);
+  FieldWriter writeBoolean(boolean value) {
+    return writeU8(value ? 1 : 0);
   }
 
-  FieldWriter u16(int value) {
-    return u8(value >> 8).u8(value);
+  FieldWriter writeU16(int value) {
+    return writeU8(value >> 8).writeU8(value);
   }
 
-  FieldWriter i64(long value) {
-    return bytes(ByteBuffer.allocate(Long.BYTES).putLong(value).array());
+  FieldWriter writeI64(long value) {
+    return writeBytes(ByteBuffer.allocate(Long.BYTES).putLong(value).array());
   }
 
   /** Writes the bytes without a length prefix. */
-  FieldWriter bytes(byte[] value) {
-    to.writeBytes(value);
+  FieldWriter writeBytes(byte[] value) {
+    out.writeBytes(value);
     return this;
   }
 
   /** Writes a name as UTF-8 with a one-byte length prefix. */
-  FieldWriter name(String value) {
+  FieldWriter writeName(String value) {
     byte[] bytes = value.getBytes(StandardCharsets.UTF_8);
     if (bytes.length == 0 || bytes.length > 255) {
       throw new IllegalArgumentException(
           "a name must have 1 to 255 bytes, but has " + bytes.length);
     }
-    return u8(bytes.length).bytes(bytes);
+    return writeU8(bytes.length).writeBytes(bytes);
   }
 
   /** Writes a member as {@code name | host | port u16 | witness u8}. */
-  FieldWriter member(String name, MemberAddress at) {
-    return name(name).name(at.host()).u16(at.port()).flag(at.witness());
+  FieldWriter writeMember(String name, MemberAddress at) {
+    return writeName(name).writeName(at.host()).writeU16(at.port()).writeBoolean(at.witness());
   }
 
   /** Writes a one-byte member count, followed by the members. */
-  FieldWriter members(SortedMap<String, MemberAddress> members) {
-    u8(members.size());
-    members.forEach(this::member);
+  FieldWriter writeMembers(SortedMap<String, MemberAddress> members) {
+    writeU8(members.size());
+    members.forEach(this::writeMember);
     return this;
   }
 
-  byte[] written() {
-    return to.toByteArray();
+  byte[] toByteArray() {
+    return out.toByteArray();
   }
 }

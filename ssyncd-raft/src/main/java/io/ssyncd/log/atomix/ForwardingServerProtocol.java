@@ -47,270 +47,270 @@ import java.util.function.Function;
  * they intercept.
  */
 class ForwardingServerProtocol implements RaftServerProtocol {
-  private final RaftServerProtocol to;
+  private final RaftServerProtocol delegate;
 
-  ForwardingServerProtocol(RaftServerProtocol to) {
-    this.to = to;
+  ForwardingServerProtocol(RaftServerProtocol delegate) {
+    this.delegate = delegate;
   }
 
   @Override
   public CompletableFuture<OpenSessionResponse> openSession(
       MemberId member, OpenSessionRequest request) {
-    return to.openSession(member, request);
+    return delegate.openSession(member, request);
   }
 
   @Override
   public CompletableFuture<CloseSessionResponse> closeSession(
       MemberId member, CloseSessionRequest request) {
-    return to.closeSession(member, request);
+    return delegate.closeSession(member, request);
   }
 
   @Override
   public CompletableFuture<KeepAliveResponse> keepAlive(MemberId member, KeepAliveRequest request) {
-    return to.keepAlive(member, request);
+    return delegate.keepAlive(member, request);
   }
 
   @Override
   public CompletableFuture<QueryResponse> query(MemberId member, QueryRequest request) {
-    return to.query(member, request);
+    return delegate.query(member, request);
   }
 
   @Override
   public CompletableFuture<CommandResponse> command(MemberId member, CommandRequest request) {
-    return to.command(member, request);
+    return delegate.command(member, request);
   }
 
   @Override
   public CompletableFuture<MetadataResponse> metadata(MemberId member, MetadataRequest request) {
-    return to.metadata(member, request);
+    return delegate.metadata(member, request);
   }
 
   @Override
   public CompletableFuture<JoinResponse> join(MemberId member, JoinRequest request) {
-    return to.join(member, request);
+    return delegate.join(member, request);
   }
 
   @Override
   public CompletableFuture<LeaveResponse> leave(MemberId member, LeaveRequest request) {
-    return to.leave(member, request);
+    return delegate.leave(member, request);
   }
 
   @Override
   public CompletableFuture<ConfigureResponse> configure(MemberId member, ConfigureRequest request) {
-    return to.configure(member, request);
+    return delegate.configure(member, request);
   }
 
   @Override
   public CompletableFuture<ReconfigureResponse> reconfigure(
       MemberId member, ReconfigureRequest request) {
-    return to.reconfigure(member, request);
+    return delegate.reconfigure(member, request);
   }
 
   @Override
   public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
-    return to.install(member, request);
+    return delegate.install(member, request);
   }
 
   @Override
   public CompletableFuture<TransferResponse> transfer(MemberId member, TransferRequest request) {
-    return to.transfer(member, request);
+    return delegate.transfer(member, request);
   }
 
   @Override
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
-    return to.poll(member, request);
+    return delegate.poll(member, request);
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
-    return to.vote(member, request);
+    return delegate.vote(member, request);
   }
 
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
-    return to.append(member, request);
+    return delegate.append(member, request);
   }
 
   @Override
   public CompletableFuture<HeartbeatResponse> heartbeat(MemberId member, HeartbeatRequest request) {
-    return to.heartbeat(member, request);
+    return delegate.heartbeat(member, request);
   }
 
   @Override
   public void publish(MemberId member, PublishRequest request) {
-    to.publish(member, request);
+    delegate.publish(member, request);
   }
 
   @Override
   public void registerOpenSessionHandler(
       Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> handler) {
-    to.registerOpenSessionHandler(handler);
+    delegate.registerOpenSessionHandler(handler);
   }
 
   @Override
   public void unregisterOpenSessionHandler() {
-    to.unregisterOpenSessionHandler();
+    delegate.unregisterOpenSessionHandler();
   }
 
   @Override
   public void registerCloseSessionHandler(
       Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> handler) {
-    to.registerCloseSessionHandler(handler);
+    delegate.registerCloseSessionHandler(handler);
   }
 
   @Override
   public void unregisterCloseSessionHandler() {
-    to.unregisterCloseSessionHandler();
+    delegate.unregisterCloseSessionHandler();
   }
 
   @Override
   public void registerKeepAliveHandler(
       Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> handler) {
-    to.registerKeepAliveHandler(handler);
+    delegate.registerKeepAliveHandler(handler);
   }
 
   @Override
   public void unregisterKeepAliveHandler() {
-    to.unregisterKeepAliveHandler();
+    delegate.unregisterKeepAliveHandler();
   }
 
   @Override
   public void registerQueryHandler(
       Function<QueryRequest, CompletableFuture<QueryResponse>> handler) {
-    to.registerQueryHandler(handler);
+    delegate.registerQueryHandler(handler);
   }
 
   @Override
   public void unregisterQueryHandler() {
-    to.unregisterQueryHandler();
+    delegate.unregisterQueryHandler();
   }
 
   @Override
   public void registerCommandHandler(
       Function<CommandRequest, CompletableFuture<CommandResponse>> handler) {
-    to.registerCommandHandler(handler);
+    delegate.registerCommandHandler(handler);
   }
 
   @Override
   public void unregisterCommandHandler() {
-    to.unregisterCommandHandler();
+    delegate.unregisterCommandHandler();
   }
 
   @Override
   public void registerMetadataHandler(
       Function<MetadataRequest, CompletableFuture<MetadataResponse>> handler) {
-    to.registerMetadataHandler(handler);
+    delegate.registerMetadataHandler(handler);
   }
 
   @Override
   public void unregisterMetadataHandler() {
-    to.unregisterMetadataHandler();
+    delegate.unregisterMetadataHandler();
   }
 
   @Override
   public void registerJoinHandler(Function<JoinRequest, CompletableFuture<JoinResponse>> handler) {
-    to.registerJoinHandler(handler);
+    delegate.registerJoinHandler(handler);
   }
 
   @Override
   public void unregisterJoinHandler() {
-    to.unregisterJoinHandler();
+    delegate.unregisterJoinHandler();
   }
 
   @Override
   public void registerLeaveHandler(
       Function<LeaveRequest, CompletableFuture<LeaveResponse>> handler) {
-    to.registerLeaveHandler(handler);
+    delegate.registerLeaveHandler(handler);
   }
 
   @Override
   public void unregisterLeaveHandler() {
-    to.unregisterLeaveHandler();
+    delegate.unregisterLeaveHandler();
   }
 
   @Override
   public void registerConfigureHandler(
       Function<ConfigureRequest, CompletableFuture<ConfigureResponse>> handler) {
-    to.registerConfigureHandler(handler);
+    delegate.registerConfigureHandler(handler);
   }
 
   @Override
   public void unregisterConfigureHandler() {
-    to.unregisterConfigureHandler();
+    delegate.unregisterConfigureHandler();
   }
 
   @Override
   public void registerReconfigureHandler(
       Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> handler) {
-    to.registerReconfigureHandler(handler);
+    delegate.registerReconfigureHandler(handler);
   }
 
   @Override
   public void unregisterReconfigureHandler() {
-    to.unregisterReconfigureHandler();
+    delegate.unregisterReconfigureHandler();
   }
 
   @Override
   public void registerInstallHandler(
       Function<InstallRequest, CompletableFuture<InstallResponse>> handler) {
-    to.registerInstallHandler(handler);
+    delegate.registerInstallHandler(handler);
   }
 
   @Override
   public void unregisterInstallHandler() {
-    to.unregisterInstallHandler();
+    delegate.unregisterInstallHandler();
   }
 
   @Override
   public void registerTransferHandler(
       Function<TransferRequest, CompletableFuture<TransferResponse>> handler) {
-    to.registerTransferHandler(handler);
+    delegate.registerTransferHandler(handler);
   }
 
   @Override
   public void unregisterTransferHandler() {
-    to.unregisterTransferHandler();
+    delegate.unregisterTransferHandler();
   }
 
   @Override
   public void registerPollHandler(Function<PollRequest, CompletableFuture<PollResponse>> handler) {
-    to.registerPollHandler(handler);
+    delegate.registerPollHandler(handler);
   }
 
   @Override
   public void unregisterPollHandler() {
-    to.unregisterPollHandler();
+    delegate.unregisterPollHandler();
   }
 
   @Override
   public void registerVoteHandler(Function<VoteRequest, CompletableFuture<VoteResponse>> handler) {
-    to.registerVoteHandler(handler);
+    delegate.registerVoteHandler(handler);
   }
 
   @Override
   public void unregisterVoteHandler() {
-    to.unregisterVoteHandler();
+    delegate.unregisterVoteHandler();
   }
 
   @Override
   public void registerAppendHandler(
       Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
-    to.registerAppendHandler(handler);
+    delegate.registerAppendHandler(handler);
   }
 
   @Override
   public void unregisterAppendHandler() {
-    to.unregisterAppendHandler();
+    delegate.unregisterAppendHandler();
   }
 
   @Override
   public void registerResetListener(
       SessionId session, Consumer<ResetRequest> listener, Executor executor) {
-    to.registerResetListener(session, listener, executor);
+    delegate.registerResetListener(session, listener, executor);
   }
 
   @Override
   public void unregisterResetListener(SessionId session) {
-    to.unregisterResetListener(session);
+    delegate.unregisterResetListener(session);
   }
 }

@@ -38,8 +38,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Intercepts all Raft messages to enforce rules that Atomix does not. It blocks ineligible votes,
- * joins and leadership transfers, prevents log gaps through {@link Gaps}, and records the last
- * contact with each member. It also registers the server's handlers with {@link LocalServer}.
+ * joins and leadership transfers, prevents log gaps through {@link LogGapGuard}, and records the
+ * last contact with each member. It also registers the server's handlers with {@link LocalServer}.
  *
  * <p>An entry counts towards a quorum only once it is on disk (Raft paper, Figure 2). A follower
  * therefore syncs before it responds. A leader always counts its own copy, so it syncs before it
@@ -51,30 +51,34 @@ final class GuardedProtocol extends ForwardingServerProtocol {
    * The error message for a remote Atomix membership request. Only {@link Reconfiguration} may
    * change the Raft configuration.
    */
-  private static final String OPERATOR =
+  private static final String MEMBERSHIP_CHANGE_REFUSAL =
       "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
           + " `ssyncdctl member remove`";
 
   private static final Logger log = LoggerFactory.getLogger(GuardedProtocol.class);
 
   private final LocalServer local;
-  private final HeardTimes heard;
-  private final Syncer syncer;
-  private volatile @Nullable Standing standing;
+  private final LastContactTracker lastContact;
+  private final LogSyncer syncer;
+  private volatile @Nullable ElectionEligibility eligibility;
 
-  GuardedProtocol(RaftServerProtocol to, LocalServer local, HeardTimes heard, Syncer syncer) {
-    super(to);
+  GuardedProtocol(
+      RaftServerProtocol delegate,
+      LocalServer local,
+      LastContactTracker lastContact,
+      LogSyncer syncer) {
+    super(delegate);
     this.syncer = syncer;
     this.local = local;
-    this.heard = heard;
+    this.lastContact = lastContact;
   }
 
   /**
    * Supplies the object that decides which Raft messages are allowed. Guarded requests fail until
    * this is called.
    */
-  void serve(Standing whose) {
-    standing = whose;
+  void attach(ElectionEligibility serverEligibility) {
+    eligibility = serverEligibility;
   }
 
   /**
@@ -83,48 +87,57 @@ final class GuardedProtocol extends ForwardingServerProtocol {
    */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
-    standing().news().told(member, request.commitIndex());
-    CompletableFuture<Void> kept = syncer.kept();
-    CompletableFuture<AppendResponse> answered =
+    requireEligibility().commitNotifier().recordSent(member, request.commitIndex());
+    CompletableFuture<Void> syncCompleted = syncer.whenSynced();
+    CompletableFuture<AppendResponse> responseFuture =
         super.append(member, request)
             .whenComplete(
-                (answer, error) -> {
+                (raftResponse, error) -> {
                   // A response with a newer term deposes this leader, so it must not count as
                   // contact with a follower.
-                  if (error == null && ok(answer) && answer.term() == request.term()) {
-                    heard.hear(member.id());
+                  if (error == null
+                      && isOk(raftResponse)
+                      && raftResponse.term() == request.term()) {
+                    lastContact.recordContact(member.id());
                   }
                 })
-            .thenCompose(answer -> standing().answered(member, answer))
-            .thenCombine(kept, (answer, synced) -> answer);
-    return standing().late().withheld(member, answered);
+            .thenCompose(
+                raftResponse -> requireEligibility().onAppendResponse(member, raftResponse))
+            .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
+    return requireEligibility().staleResponses().dropIfStale(member, responseFuture);
   }
 
   /**
    * Sends an append request whose response Atomix never sees. The response cannot affect commits,
    * so no sync is needed.
    */
-  CompletableFuture<AppendResponse> tell(MemberId member, AppendRequest request) {
+  CompletableFuture<AppendResponse> sendUntrackedAppend(MemberId member, AppendRequest request) {
     return super.append(member, request);
   }
 
   @Override
   public CompletableFuture<ConfigureResponse> configure(MemberId member, ConfigureRequest request) {
-    standing().configurations().keep();
-    return standing().late().withheld(member, super.configure(member, request));
+    requireEligibility().configurations().persist();
+    return requireEligibility()
+        .staleResponses()
+        .dropIfStale(member, super.configure(member, request));
   }
 
   @Override
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
-    return standing().mayStand() ? super.poll(member, request) : barred();
+    return requireEligibility().mayStandForElection()
+        ? super.poll(member, request)
+        : failBlockedRequest();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
-    return standing().mayStand() ? super.vote(member, request) : barred();
+    return requireEligibility().mayStandForElection()
+        ? super.vote(member, request)
+        : failBlockedRequest();
   }
 
-  private static <T> CompletableFuture<T> barred() {
+  private static <T> CompletableFuture<T> failBlockedRequest() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
             "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
@@ -132,8 +145,8 @@ final class GuardedProtocol extends ForwardingServerProtocol {
                 + " committed log entries"));
   }
 
-  private Standing standing() {
-    Standing now = standing;
+  private ElectionEligibility requireEligibility() {
+    ElectionEligibility now = eligibility;
     if (now == null) {
       throw new IllegalStateException("the Raft server is not running");
     }
@@ -142,15 +155,15 @@ final class GuardedProtocol extends ForwardingServerProtocol {
 
   @Override
   public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
-    return standing()
-        .late()
-        .withheld(
+    return requireEligibility()
+        .staleResponses()
+        .dropIfStale(
             member,
             super.install(member, request)
                 .whenComplete(
-                    (answer, error) -> {
-                      if (error == null && ok(answer)) {
-                        heard.hear(member.id());
+                    (raftResponse, error) -> {
+                      if (error == null && isOk(raftResponse)) {
+                        lastContact.recordContact(member.id());
                       }
                     }));
   }
@@ -159,29 +172,34 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   public void registerAppendHandler(
       Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
     super.registerAppendHandler(
-        member(
+        rejectUntilJoined(
             request ->
-                guarded(request, handler)
-                    .thenCompose(answer -> standing().appended(request, answer))
-                    .thenCompose(answer -> kept(request, answer))));
+                handleAppend(request, handler)
+                    .thenCompose(
+                        raftResponse ->
+                            requireEligibility().adoptAppendedConfiguration(request, raftResponse))
+                    .thenCompose(raftResponse -> syncBeforeResponding(request, raftResponse))));
   }
 
-  private CompletableFuture<AppendResponse> guarded(
+  private CompletableFuture<AppendResponse> handleAppend(
       AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
-    if (standing().gaps().before(request)) {
-      return handler.apply(Gaps.withoutEntries(request)).thenApply(Gaps::nothing);
+    if (requireEligibility().gapGuard().hasGapBefore(request)) {
+      return handler
+          .apply(LogGapGuard.withoutEntries(request))
+          .thenApply(LogGapGuard::toEmptyLogRejection);
     }
-    int known = standing().overlap().of(request);
-    return handler.apply(known == 0 ? request : Overlap.without(request, known));
+    int entriesToSkip = requireEligibility().prefixGuard().countEntriesBeforeLogStart(request);
+    return handler.apply(
+        entriesToSkip == 0 ? request : LogPrefixGuard.dropLeadingEntries(request, entriesToSkip));
   }
 
   /** Wraps a request handler so that it fails while this member has not joined a cluster. */
-  private <Q, A> Function<Q, CompletableFuture<A>> member(
+  private <Q, A> Function<Q, CompletableFuture<A>> rejectUntilJoined(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {
       // The field can still be null, because the port accepts requests before the Raft log is open.
-      Standing now = standing;
-      return now != null && now.inPlace()
+      ElectionEligibility now = eligibility;
+      return now != null && now.hasJoined()
           ? handler.apply(request)
           : CompletableFuture.failedFuture(
               new IllegalStateException("this member has not joined its cluster yet"));
@@ -192,93 +210,98 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   public void registerConfigureHandler(
       Function<ConfigureRequest, CompletableFuture<ConfigureResponse>> handler) {
     super.registerConfigureHandler(
-        member(
+        rejectUntilJoined(
             request ->
-                standing()
-                    .follows(request.term())
+                requireEligibility()
+                    .acceptLeaderTerm(request.term())
                     .thenCompose(
                         follows ->
                             follows
                                 ? handler
                                     .apply(request)
-                                    .thenCompose(answer -> standing().configured(request, answer))
-                                : barred())));
+                                    .thenCompose(
+                                        raftResponse ->
+                                            requireEligibility()
+                                                .afterConfigureRequest(request, raftResponse))
+                                : failBlockedRequest())));
   }
 
   @Override
   public void registerPollHandler(Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     super.registerPollHandler(
-        member(
+        rejectUntilJoined(
             request ->
-                standing()
+                requireEligibility()
                     .preVoteRejection()
                     .thenCompose(
                         rejection ->
                             rejection
                                 .map(CompletableFuture::completedFuture)
-                                .orElseGet(() -> preVote(request, handler)))));
+                                .orElseGet(() -> handlePreVote(request, handler)))));
   }
 
-  private CompletableFuture<PollResponse> preVote(
+  private CompletableFuture<PollResponse> handlePreVote(
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
-    return standing()
-        .mayVote(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-        .thenCompose(may -> may ? handler.apply(request) : barred());
+    return requireEligibility()
+        .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+        .thenCompose(allowed -> allowed ? handler.apply(request) : failBlockedRequest());
   }
 
   @Override
   public void registerVoteHandler(Function<VoteRequest, CompletableFuture<VoteResponse>> handler) {
     super.registerVoteHandler(
-        member(
+        rejectUntilJoined(
             request ->
-                standing()
-                    .mayVote(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-                    .thenCompose(may -> may ? handler.apply(request) : barred())));
+                requireEligibility()
+                    .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+                    .thenCompose(
+                        allowed -> allowed ? handler.apply(request) : failBlockedRequest())));
   }
 
   @Override
   public void registerTransferHandler(
       Function<TransferRequest, CompletableFuture<TransferResponse>> handler) {
     super.registerTransferHandler(
-        member(
+        rejectUntilJoined(
             request ->
-                standing()
-                    .handover()
-                    .mayGoTo(request.member())
+                requireEligibility()
+                    .transferCatchUp()
+                    .awaitCatchUp(request.member())
                     .thenCompose(
-                        may ->
-                            may
+                        allowed ->
+                            allowed
                                 ? handler.apply(request)
-                                : refused(
+                                : errorResponse(
                                     TransferResponse.builder(),
                                     "the member chosen as the next leader has not caught up with"
                                         + " the leader's log"))));
   }
 
-  private CompletableFuture<AppendResponse> kept(AppendRequest request, AppendResponse answer) {
-    if (ok(answer) && answer.term() == request.term()) {
-      heard.hear(request.leader().id());
-      boolean ofTerm =
+  private CompletableFuture<AppendResponse> syncBeforeResponding(
+      AppendRequest request, AppendResponse raftResponse) {
+    if (isOk(raftResponse) && raftResponse.term() == request.term()) {
+      lastContact.recordContact(request.leader().id());
+      boolean committedInTerm =
           request.prevLogTerm() == request.term()
               && request.prevLogIndex() <= request.commitIndex();
-      heard.committed(request.term(), request.commitIndex(), ofTerm);
+      lastContact.recordCommit(request.term(), request.commitIndex(), committedInTerm);
     }
-    return syncer.kept().thenApply(synced -> answer);
+    return syncer.whenSynced().thenApply(synced -> raftResponse);
   }
 
   @Override
   public void registerInstallHandler(
       Function<InstallRequest, CompletableFuture<InstallResponse>> handler) {
     super.registerInstallHandler(
-        member(
+        rejectUntilJoined(
             request ->
-                standing()
-                    .follows(request.term())
-                    .thenCompose(follows -> follows ? handler.apply(request) : barred())
+                requireEligibility()
+                    .acceptLeaderTerm(request.term())
+                    .thenCompose(follows -> follows ? handler.apply(request) : failBlockedRequest())
                     .whenComplete(
-                        (answer, error) -> {
-                          if (error == null && ok(answer)) {
-                            heard.hear(request.leader().id());
+                        (raftResponse, error) -> {
+                          if (error == null && isOk(raftResponse)) {
+                            lastContact.recordContact(request.leader().id());
                           }
                         })));
   }
@@ -291,7 +314,7 @@ final class GuardedProtocol extends ForwardingServerProtocol {
           log.warn(
               "Refused a Raft join request from {}. Only `ssyncdctl member add` can add a member.",
               request.member().memberId());
-          return refused(JoinResponse.builder(), OPERATOR);
+          return errorResponse(JoinResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL);
         });
   }
 
@@ -299,22 +322,24 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   public void registerLeaveHandler(
       Function<LeaveRequest, CompletableFuture<LeaveResponse>> handler) {
     local.leave = handler;
-    super.registerLeaveHandler(request -> refused(LeaveResponse.builder(), OPERATOR));
+    super.registerLeaveHandler(
+        request -> errorResponse(LeaveResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL));
   }
 
   @Override
   public void registerReconfigureHandler(
       Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> handler) {
     local.reconfigure = handler;
-    super.registerReconfigureHandler(request -> refused(ReconfigureResponse.builder(), OPERATOR));
+    super.registerReconfigureHandler(
+        request -> errorResponse(ReconfigureResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL));
   }
 
-  private static <T extends RaftResponse> CompletableFuture<T> refused(
-      RaftResponse.Builder<?, T> response, String why) {
+  private static <T extends RaftResponse> CompletableFuture<T> errorResponse(
+      RaftResponse.Builder<?, T> response, String reason) {
     return CompletableFuture.completedFuture(
         response
             .withStatus(RaftResponse.Status.ERROR)
-            .withError(RaftError.Type.ILLEGAL_MEMBER_STATE, why)
+            .withError(RaftError.Type.ILLEGAL_MEMBER_STATE, reason)
             .build());
   }
 
@@ -324,9 +349,9 @@ final class GuardedProtocol extends ForwardingServerProtocol {
     local.open = handler;
     super.registerOpenSessionHandler(
         request ->
-            TableType.has(request)
+            StateMachineServiceType.isValidSessionRequest(request)
                 ? handler.apply(request)
-                : refused(
+                : errorResponse(
                     OpenSessionResponse.builder(), "the requested Raft service does not exist"));
   }
 
@@ -348,7 +373,7 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   public void registerCommandHandler(
       Function<CommandRequest, CompletableFuture<CommandResponse>> handler) {
     Function<CommandRequest, CompletableFuture<CommandResponse>> guarded =
-        request -> handler.apply(request).thenCompose(this::keptAlone);
+        request -> handler.apply(request).thenCompose(this::syncIfSoleVoter);
     local.command = guarded;
     super.registerCommandHandler(guarded);
   }
@@ -357,14 +382,14 @@ final class GuardedProtocol extends ForwardingServerProtocol {
    * Delays the response until the log is synced if this member is the only voter. A sole voter
    * commits without append responses, which normally trigger the sync.
    */
-  private CompletableFuture<CommandResponse> keptAlone(CommandResponse answer) {
-    if (!standing().votesAlone()) {
-      return CompletableFuture.completedFuture(answer);
+  private CompletableFuture<CommandResponse> syncIfSoleVoter(CommandResponse raftResponse) {
+    if (!requireEligibility().isSoleVoter()) {
+      return CompletableFuture.completedFuture(raftResponse);
     }
-    return syncer.kept().thenApply(synced -> answer);
+    return syncer.whenSynced().thenApply(synced -> raftResponse);
   }
 
-  private static boolean ok(RaftResponse answer) {
-    return answer.status() == RaftResponse.Status.OK;
+  private static boolean isOk(RaftResponse raftResponse) {
+    return raftResponse.status() == RaftResponse.Status.OK;
   }
 }

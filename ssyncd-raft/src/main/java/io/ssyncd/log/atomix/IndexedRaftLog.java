@@ -29,7 +29,7 @@ final class IndexedRaftLog extends RaftLog {
     super(
         journal,
         false); // The flushOnCommit argument is irrelevant, because only the inherited writer uses
-                // it and this
+    // it and this
     // class never uses that writer.
     this.log = log;
     this.journal = journal;
@@ -38,7 +38,7 @@ final class IndexedRaftLog extends RaftLog {
   @SuppressWarnings(
       "unchecked") // The cast is safe because RaftLog declares the field with this type.
   private static SegmentedJournal<RaftLogEntry> journalOf(RaftLog log) {
-    return (SegmentedJournal<RaftLogEntry>) field(RaftLog.class, "journal", log);
+    return (SegmentedJournal<RaftLogEntry>) readPrivateField(RaftLog.class, "journal", log);
   }
 
   @Override
@@ -52,17 +52,17 @@ final class IndexedRaftLog extends RaftLog {
     SegmentedJournalReader<RaftLogEntry> reader = journal.openReader(segmentStart);
     if (index > reader.getNextIndex()) {
       // Seek through the segment's index. Atomix makes the same call when a reader moves backwards.
-      ((JournalReader<?>) field(SegmentedJournalReader.class, "currentReader", reader))
+      ((JournalReader<?>) readPrivateField(SegmentedJournalReader.class, "currentReader", reader))
           .reset(index);
     }
     return new RaftLogReader(reader, log, mode);
   }
 
-  private static Object field(Class<?> type, String name, Object of) {
+  private static Object readPrivateField(Class<?> type, String name, Object instance) {
     try {
       Field field = type.getDeclaredField(name);
       field.setAccessible(true);
-      return Objects.requireNonNull(field.get(of), name);
+      return Objects.requireNonNull(field.get(instance), name);
     } catch (ReflectiveOperationException e) {
       throw new LinkageError("This version of Atomix is not supported.", e);
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.SharedKey;
-import io.ssyncd.log.atomix.net.Visit;
+import io.ssyncd.log.atomix.net.JoinConnection;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -19,17 +19,18 @@ public final class Introduce {
   /**
    * Sends a join request, and blocks for at most a few seconds.
    *
-   * @param who the join request that describes this host
+   * @param request the join request that describes this host
    * @param to the address of a running member
    * @param key the shared key that both hosts must have, if any
    * @throws IOException if the request fails; the message is suitable for an operator
    */
-  public static Introduced ask(Introduction who, InetSocketAddress to, Optional<SharedKey> key)
+  public static Introduced ask(Introduction request, InetSocketAddress to, Optional<SharedKey> key)
       throws IOException {
-    InetAddress from = InetAddress.getByName(who.address().host());
-    byte[] answer = Visit.ask(who.name(), from, to, key, who.encode());
+    InetAddress from = InetAddress.getByName(request.address().host());
+    byte[] response =
+        JoinConnection.sendJoinRequest(request.name(), from, to, key, request.encode());
     try {
-      return Introduced.decode(answer);
+      return Introduced.decode(response);
     } catch (IllegalArgumentException e) {
       throw new IOException("the join request got an invalid response: " + e.getMessage(), e);
     }

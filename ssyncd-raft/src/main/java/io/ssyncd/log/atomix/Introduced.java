@@ -10,7 +10,7 @@ import java.util.TreeMap;
 /**
  * The response to a join request ({@link Introduction}). The big-endian encoding is {@code version
  * u8 = 1 | code u8 | cluster | name | member count u8 | members | text length u16 | text}, with
- * members encoded as in {@link Roster}.
+ * members encoded as in {@link MemberList}.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  *
@@ -24,7 +24,7 @@ public record Introduced(
     Code code, String cluster, String name, SortedMap<String, MemberAddress> members, String text) {
   private static final byte VERSION = 1;
   private static final int MAX_TEXT_BYTES = 1024;
-  private static final int MAX_BYTES = 2 + 2 * 256 + Roster.MAX_BYTES + 2 + MAX_TEXT_BYTES;
+  private static final int MAX_BYTES = 2 + 2 * 256 + MemberList.MAX_BYTES + 2 + MAX_TEXT_BYTES;
 
   /** The result of a join request. */
   public enum Code {
@@ -46,17 +46,17 @@ public record Introduced(
   }
 
   byte[] encode() {
-    byte[] words = text.getBytes(StandardCharsets.UTF_8);
-    int length = Math.min(words.length, MAX_TEXT_BYTES);
+    byte[] textBytes = text.getBytes(StandardCharsets.UTF_8);
+    int length = Math.min(textBytes.length, MAX_TEXT_BYTES);
     return new FieldWriter()
-        .u8(VERSION)
-        .u8(code.ordinal())
-        .name(cluster)
-        .name(name)
-        .members(members)
-        .u16(length)
-        .bytes(Arrays.copyOf(words, length))
-        .written();
+        .writeU8(VERSION)
+        .writeU8(code.ordinal())
+        .writeName(cluster)
+        .writeName(name)
+        .writeMembers(members)
+        .writeU16(length)
+        .writeBytes(Arrays.copyOf(textBytes, length))
+        .toByteArray();
   }
 
   /**
@@ -65,8 +65,13 @@ public record Introduced(
    * @throws IllegalArgumentException if the bytes are malformed
    */
   static Introduced decode(byte[] bytes) {
-    FieldReader from = new FieldReader("the join response", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from =
+        new FieldReader("the join response", bytes, MAX_BYTES).requireVersion(VERSION);
     return new Introduced(
-        from.oneOf(Code.values()), from.name(), from.name(), from.members(), from.text(from.u16()));
+        from.readEnum(Code.values()),
+        from.readName(),
+        from.readName(),
+        from.readMembers(),
+        from.readString(from.readU16()));
   }
 }

@@ -19,9 +19,9 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
   private static final int MAX_BYTES = 2 + 3 * 256 + 3;
 
   byte[] encode() {
-    FieldWriter to = new FieldWriter().u8(VERSION).flag(cluster.isPresent());
-    cluster.ifPresent(to::name);
-    return to.member(name, address).written();
+    FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(cluster.isPresent());
+    cluster.ifPresent(to::writeName);
+    return to.writeMember(name, address).toByteArray();
   }
 
   /**
@@ -30,8 +30,11 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
    * @throws IllegalArgumentException if the bytes are malformed
    */
   static Introduction decode(byte[] bytes) {
-    FieldReader from = new FieldReader("the join request", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from =
+        new FieldReader("the join request", bytes, MAX_BYTES).requireVersion(VERSION);
     return new Introduction(
-        from.flag() ? Optional.of(from.name()) : Optional.empty(), from.name(), from.address());
+        from.readBoolean() ? Optional.of(from.readName()) : Optional.empty(),
+        from.readName(),
+        from.readAddress());
   }
 }

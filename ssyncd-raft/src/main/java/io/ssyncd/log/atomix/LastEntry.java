@@ -18,17 +18,17 @@ record LastEntry(long term, long index) implements Comparable<LastEntry> {
     return byTerm != 0 ? byTerm : Long.compare(index, other.index);
   }
 
-  boolean reaches(LastEntry other) {
+  boolean isAtLeastAsUpToDateAs(LastEntry other) {
     return compareTo(other) >= 0;
   }
 
   byte[] encode() {
-    return new FieldWriter().i64(term).i64(index).written();
+    return new FieldWriter().writeI64(term).writeI64(index).toByteArray();
   }
 
   static LastEntry decode(byte[] bytes) {
     FieldReader from =
         new FieldReader("the term and index of the last log entry", bytes, 2 * Long.BYTES);
-    return new LastEntry(from.i64(), from.i64());
+    return new LastEntry(from.readI64(), from.readI64());
   }
 }

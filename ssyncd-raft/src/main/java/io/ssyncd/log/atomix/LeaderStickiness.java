@@ -22,11 +22,11 @@ import java.util.Optional;
  */
 final class LeaderStickiness {
   private final RaftContext context;
-  private final HeardTimes heard;
+  private final LastContactTracker lastContact;
 
-  LeaderStickiness(RaftContext context, HeardTimes heard) {
+  LeaderStickiness(RaftContext context, LastContactTracker lastContact) {
     this.context = context;
-    this.heard = heard;
+    this.lastContact = lastContact;
   }
 
   /**
@@ -34,22 +34,22 @@ final class LeaderStickiness {
    * window is one heartbeat interval shorter than the election timeout, because this follower may
    * have received one more heartbeat than the candidate. A longer window would delay a failover.
    */
-  static Duration window(Duration electionTimeout, Duration heartbeat) {
+  static Duration contactWindow(Duration electionTimeout, Duration heartbeat) {
     Duration window = electionTimeout.minus(heartbeat);
-    Duration least = electionTimeout.dividedBy(2);
-    return window.compareTo(least) < 0 ? least : window;
+    Duration minWindow = electionTimeout.dividedBy(2);
+    return window.compareTo(minWindow) < 0 ? minWindow : window;
   }
 
   /**
    * Returns a rejection for a pre-vote if the leader was recently in contact, or empty if Atomix
    * should decide.
    */
-  Optional<PollResponse> rejection() {
+  Optional<PollResponse> preVoteRejection() {
     RaftMember leader = context.getLeader();
-    Duration window = window(context.getElectionTimeout(), context.getHeartbeatInterval());
+    Duration window = contactWindow(context.getElectionTimeout(), context.getHeartbeatInterval());
     if (context.getRole() != RaftServer.Role.FOLLOWER
         || leader == null
-        || !heard.within(leader.memberId().id(), window)) {
+        || !lastContact.hadContactWithin(leader.memberId().id(), window)) {
       return Optional.empty();
     }
     return Optional.of(

@@ -29,32 +29,32 @@ import org.jspecify.annotations.Nullable;
  * leader stepped down.
  */
 final class LeadershipTakeover {
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
-  private static final Duration PAUSE = Duration.ofMillis(50);
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   private final RaftContext context;
-  private final Duration patience;
+  private final Duration timeout;
   private final MemberId self;
 
   /**
    * The leader that stepped down for this member, or null if none has yet. Accessed only on the
    * Raft thread.
    */
-  private @Nullable MemberId former;
+  private @Nullable MemberId steppedDownLeader;
 
   /** Set when a third member won the election, which stops the retries. */
-  private volatile boolean passedOver;
+  private volatile boolean otherMemberElected;
 
   LeadershipTakeover(RaftContext context) {
-    this(context, PATIENCE);
+    this(context, DEFAULT_TIMEOUT);
   }
 
   /**
-   * @param patience how long the takeover is retried
+   * @param timeout how long the takeover is retried
    */
-  LeadershipTakeover(RaftContext context, Duration patience) {
+  LeadershipTakeover(RaftContext context, Duration timeout) {
     this.context = context;
-    this.patience = patience;
+    this.timeout = timeout;
     this.self = context.getCluster().getMember().memberId();
   }
 
@@ -64,91 +64,99 @@ final class LeadershipTakeover {
    * @return fails with the last attempt's error, which is {@link LogUnavailableException} if no
    *     leader is known, the leader does not step down, or this member is not elected
    */
-  CompletableFuture<Void> lead() {
-    return lead(System.nanoTime() + patience.toNanos());
+  CompletableFuture<Void> becomeLeader() {
+    return becomeLeader(System.nanoTime() + timeout.toNanos());
   }
 
-  private CompletableFuture<Void> lead(long until) {
-    return heard(until)
+  private CompletableFuture<Void> becomeLeader(long deadlineNanos) {
+    return awaitLeader(deadlineNanos)
         .thenComposeAsync(
-            known -> known ? takeOver(until) : failed("no leader is known"),
+            known -> known ? requestTransfer(deadlineNanos) : failUnavailable("no leader is known"),
             context.getThreadContext())
         .exceptionallyCompose(
             error ->
-                passedOver || until - System.nanoTime() < PAUSE.toNanos()
+                otherMemberElected || deadlineNanos - System.nanoTime() < RETRY_DELAY.toNanos()
                     ? CompletableFuture.failedFuture(error)
-                    : afterPause().thenCompose(over -> lead(until)));
+                    : retryDelay().thenCompose(over -> becomeLeader(deadlineNanos)));
   }
 
-  private static CompletableFuture<Void> afterPause() {
+  private static CompletableFuture<Void> retryDelay() {
     return new CompletableFuture<Void>()
-        .completeOnTimeout(null, PAUSE.toMillis(), TimeUnit.MILLISECONDS);
+        .completeOnTimeout(null, RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private CompletableFuture<Void> takeOver(long until) {
+  private CompletableFuture<Void> requestTransfer(long deadlineNanos) {
     RaftMember leader = context.getLeader();
     if (leader == null) {
-      return failed("contact with the leader was lost");
+      return failUnavailable("contact with the leader was lost");
     }
     if (leader.memberId().equals(self)) {
       return CompletableFuture.completedFuture(null);
     }
-    if (former != null && !leader.memberId().equals(former)) {
-      passedOver = true;
-      return failed(leader.memberId() + " was elected instead, in term " + context.getTerm());
+    if (steppedDownLeader != null && !leader.memberId().equals(steppedDownLeader)) {
+      otherMemberElected = true;
+      return failUnavailable(
+          leader.memberId() + " was elected instead, in term " + context.getTerm());
     }
     return context
         .getProtocol()
         .transfer(leader.memberId(), TransferRequest.builder().withMember(self).build())
-        .thenComposeAsync(answer -> stand(leader, answer, until), context.getThreadContext());
+        .thenComposeAsync(
+            response -> standForElection(leader, response, deadlineNanos),
+            context.getThreadContext());
   }
 
-  private CompletableFuture<Void> stand(RaftMember before, TransferResponse answer, long until) {
-    if (answer.status() != RaftResponse.Status.OK) {
-      return failed(before.memberId() + " remains the leader: " + why(answer.error()));
+  private CompletableFuture<Void> standForElection(
+      RaftMember before, TransferResponse response, long deadlineNanos) {
+    if (response.status() != RaftResponse.Status.OK) {
+      return failUnavailable(
+          before.memberId() + " remains the leader: " + describeError(response.error()));
     }
-    former = before.memberId();
+    steppedDownLeader = before.memberId();
     RaftMember now = context.getLeader();
     if (now != null && !now.memberId().equals(before.memberId())) {
-      return failed(now.memberId() + " is now the leader");
+      return failUnavailable(now.memberId() + " is now the leader");
     }
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
-      return failed("an election is in progress");
+      return failUnavailable("an election is in progress");
     }
     context.transition(
         RaftServer.Role
             .CANDIDATE); // Becoming a candidate starts a new term without a leader, so the next
-                         // known leader is the
+    // known leader is the
     // election's winner.
-    return heard(until).thenComposeAsync(this::elected, context.getThreadContext());
+    return awaitLeader(deadlineNanos)
+        .thenComposeAsync(this::checkElectionResult, context.getThreadContext());
   }
 
-  private CompletableFuture<Void> elected(boolean known) {
+  private CompletableFuture<Void> checkElectionResult(boolean known) {
     if (context.isLeader()) {
       return CompletableFuture.completedFuture(null);
     }
-    return failed(
+    return failUnavailable(
         known ? "another member was elected" : "no leader was elected before the timeout");
   }
 
   /** Completes with true as soon as a leader is known, or with false at the deadline. */
-  private CompletableFuture<Boolean> heard(long until) {
-    CompletableFuture<Boolean> heard = new CompletableFuture<>();
-    Consumer<RaftMember> listener = leader -> heard.complete(true);
+  private CompletableFuture<Boolean> awaitLeader(long deadlineNanos) {
+    CompletableFuture<Boolean> leaderKnown = new CompletableFuture<>();
+    Consumer<RaftMember> listener = leader -> leaderKnown.complete(true);
     context.addLeaderElectionListener(listener);
     if (context.getLeader() != null) {
-      heard.complete(true);
+      leaderKnown.complete(true);
     }
-    var unused = heard.whenComplete((is, error) -> context.removeLeaderElectionListener(listener));
-    return heard.completeOnTimeout(false, until - System.nanoTime(), TimeUnit.NANOSECONDS);
+    var unused =
+        leaderKnown.whenComplete((is, error) -> context.removeLeaderElectionListener(listener));
+    return leaderKnown.completeOnTimeout(
+        false, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
   }
 
   /** Returns the error's message for operators, or Atomix's error type if there is no message. */
-  private static String why(RaftError error) {
+  private static String describeError(RaftError error) {
     return error.message() == null ? String.valueOf(error.type()) : error.message();
   }
 
-  private static <T> CompletableFuture<T> failed(String why) {
-    return CompletableFuture.failedFuture(new LogUnavailableException(why));
+  private static <T> CompletableFuture<T> failUnavailable(String reason) {
+    return CompletableFuture.failedFuture(new LogUnavailableException(reason));
   }
 }

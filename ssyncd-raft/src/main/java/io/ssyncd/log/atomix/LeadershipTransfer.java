@@ -26,12 +26,12 @@ final class LeadershipTransfer {
   static final Comparator<LogMember> BY_NAME =
       Comparator.comparing(LogMember::name, Comparator.reverseOrder());
 
-  private static final Duration POLL = Duration.ofMillis(10);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
 
   private final LogConfig config;
-  private final Member member;
+  private final LocalRaftMember member;
 
-  LeadershipTransfer(LogConfig config, Member member) {
+  LeadershipTransfer(LogConfig config, LocalRaftMember member) {
     this.config = config;
     this.member = member;
   }
@@ -40,35 +40,36 @@ final class LeadershipTransfer {
    * Transfers leadership to the named member. Completes when that member is the leader, or fails
    * with {@link LogUnavailableException} after the timeout.
    */
-  CompletableFuture<Void> to(String heir, Duration timeout) {
-    if (heir.equals(member.embedding.view().leader())) {
+  CompletableFuture<Void> transferTo(String successor, Duration timeout) {
+    if (successor.equals(member.raftServer.view().leader())) {
       return CompletableFuture.completedFuture(null);
     }
-    CompletableFuture<Void> asked =
-        heir.equals(config.member())
-            ? member.embedding.lead()
-            : member.peers.askToLead(heir, timeout);
-    CompletableFuture<Void> leads = new CompletableFuture<>();
+    CompletableFuture<Void> takeover =
+        successor.equals(config.member())
+            ? member.raftServer.takeOverLeadership()
+            : member.peers.requestTakeover(successor, timeout);
+    CompletableFuture<Void> elected = new CompletableFuture<>();
     var unused =
-        asked.whenComplete(
+        takeover.whenComplete(
             (ok, error) -> {
               if (error != null) {
-                leads.completeExceptionally(error);
+                elected.completeExceptionally(error);
               } else {
-                awaitLeader(heir, leads);
+                awaitLeader(successor, elected);
               }
             });
-    return leads
+    return elected
         .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
         .exceptionallyCompose(
             error ->
                 CompletableFuture.failedFuture(
                     new LogUnavailableException(
-                        heir + " did not become leader: " + why(error, timeout), error)));
+                        successor + " did not become leader: " + describeFailure(error, timeout),
+                        error)));
   }
 
   /** Describes a failed transfer for operators, without exception class names where possible. */
-  private static String why(Throwable error, Duration timeout) {
+  private static String describeFailure(Throwable error, Duration timeout) {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     if (cause instanceof TimeoutException) {
@@ -77,13 +78,15 @@ final class LeadershipTransfer {
     return cause.getMessage() == null ? cause.toString() : cause.getMessage();
   }
 
-  private void awaitLeader(String heir, CompletableFuture<Void> leads) {
-    if (heir.equals(member.embedding.view().leader())) {
-      leads.complete(null);
-    } else if (!leads.isDone() && !member.peersThread.isShutdown()) {
+  private void awaitLeader(String successor, CompletableFuture<Void> elected) {
+    if (successor.equals(member.raftServer.view().leader())) {
+      elected.complete(null);
+    } else if (!elected.isDone() && !member.probeThread.isShutdown()) {
       var unused =
-          member.peersThread.schedule(
-              () -> awaitLeader(heir, leads), POLL.toMillis(), TimeUnit.MILLISECONDS);
+          member.probeThread.schedule(
+              () -> awaitLeader(successor, elected),
+              POLL_INTERVAL.toMillis(),
+              TimeUnit.MILLISECONDS);
     }
   }
 
@@ -91,12 +94,12 @@ final class LeadershipTransfer {
    * Returns the reachable voters that could succeed the given member, best first and witnesses
    * last. See {@link io.ssyncd.log.ReplicatedLog#preferHeirs}.
    */
-  List<String> heirs(String of) {
+  List<String> rankSuccessors(String currentLeader) {
     return member.members().stream()
-        .filter(other -> !other.name().equals(of) && other.reachable() && other.voter())
+        .filter(other -> !other.name().equals(currentLeader) && other.reachable() && other.voter())
         .sorted(
             Comparator.comparing(LogMember::witness)
-                .thenComparing(member.merit().reversed())
+                .thenComparing(member.successorRanking().reversed())
                 .thenComparing(LogMember::name))
         .map(LogMember::name)
         .toList();
@@ -106,14 +109,14 @@ final class LeadershipTransfer {
    * If this member is the leader, tries each reachable successor in turn until a transfer succeeds
    * or the timeout expires. Blocks meanwhile.
    */
-  void handOver(Duration timeout) {
-    if (member.embedding.view().role() != Role.LEADER) {
+  void transferToBestSuccessor(Duration timeout) {
+    if (member.raftServer.view().role() != Role.LEADER) {
       return;
     }
-    long end = System.nanoTime() + timeout.toNanos();
-    for (String heir : heirs(config.member())) {
-      Duration left = Duration.ofNanos(end - System.nanoTime());
-      if (left.isNegative() || left.isZero() || tookOver(heir, left)) {
+    long deadlineNanos = System.nanoTime() + timeout.toNanos();
+    for (String successor : rankSuccessors(config.member())) {
+      Duration remaining = Duration.ofNanos(deadlineNanos - System.nanoTime());
+      if (remaining.isNegative() || remaining.isZero() || tryTransfer(successor, remaining)) {
         return;
       }
     }
@@ -123,15 +126,17 @@ final class LeadershipTransfer {
    * Returns true if the caller should try no further successor, because the transfer succeeded or
    * the thread was interrupted.
    */
-  private boolean tookOver(String heir, Duration timeout) {
+  private boolean tryTransfer(String successor, Duration timeout) {
     try {
-      to(heir, timeout).get(timeout.toMillis() + POLL.toMillis(), TimeUnit.MILLISECONDS);
+      transferTo(successor, timeout)
+          .get(timeout.toMillis() + POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
       return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return true;
     } catch (ExecutionException | TimeoutException e) {
-      log.info("The leadership transfer to {} failed: {}.", heir, String.valueOf(e.getMessage()));
+      log.info(
+          "The leadership transfer to {} failed: {}.", successor, String.valueOf(e.getMessage()));
       return false;
     }
   }

@@ -23,16 +23,20 @@ import java.util.function.Function;
  * timeouts of several seconds to detect that its server hangs.
  */
 final class LocalServer {
-  volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open = absent();
-  volatile Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> close = absent();
-  volatile Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> keepAlive = absent();
-  volatile Function<CommandRequest, CompletableFuture<CommandResponse>> command = absent();
-  volatile Function<JoinRequest, CompletableFuture<JoinResponse>> join = absent();
-  volatile Function<LeaveRequest, CompletableFuture<LeaveResponse>> leave = absent();
+  volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open =
+      notRunningHandler();
+  volatile Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> close =
+      notRunningHandler();
+  volatile Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> keepAlive =
+      notRunningHandler();
+  volatile Function<CommandRequest, CompletableFuture<CommandResponse>> command =
+      notRunningHandler();
+  volatile Function<JoinRequest, CompletableFuture<JoinResponse>> join = notRunningHandler();
+  volatile Function<LeaveRequest, CompletableFuture<LeaveResponse>> leave = notRunningHandler();
   volatile Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> reconfigure =
-      absent();
+      notRunningHandler();
 
-  private static <Q, A> Function<Q, CompletableFuture<A>> absent() {
+  private static <Q, A> Function<Q, CompletableFuture<A>> notRunningHandler() {
     return request ->
         CompletableFuture.failedFuture(new IllegalStateException("the Raft server is not running"));
   }

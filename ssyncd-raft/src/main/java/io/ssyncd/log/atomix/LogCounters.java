@@ -19,13 +19,13 @@ final class LogCounters {
   final LongAdder retried = new LongAdder();
 
   /** Raft client sessions that this member opened. */
-  final LongAdder sessions = new LongAdder();
+  final LongAdder clientSessionsOpened = new LongAdder();
 
   /** The number of times that the log segments were synced to disk. */
   final LongAdder syncs = new LongAdder();
 
   /** The number of times that a leader truncated this member's log. */
-  final LongAdder cuts = new LongAdder();
+  final LongAdder truncations = new LongAdder();
 
   /** Periodic Raft tasks that threw an unexpected exception. */
   final LongAdder failedTicks = new LongAdder();
@@ -37,9 +37,9 @@ final class LogCounters {
     counts.put("too_large", tooLarge.sum());
     counts.put("timed_out", timedOut.sum());
     counts.put("retried", retried.sum());
-    counts.put("sessions", sessions.sum());
+    counts.put("sessions", clientSessionsOpened.sum());
     counts.put("syncs", syncs.sum());
-    counts.put("cuts", cuts.sum());
+    counts.put("cuts", truncations.sum());
     counts.put("failed_ticks", failedTicks.sum());
     return counts;
   }

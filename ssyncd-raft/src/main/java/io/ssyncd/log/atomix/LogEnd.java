@@ -20,16 +20,16 @@ final class LogEnd {
     position = new Position(term, index);
   }
 
-  Position now() {
+  Position current() {
     return position;
   }
 
-  void reached(long term, long index) {
+  void advanceTo(long term, long index) {
     position = new Position(term, index);
   }
 
   /** Lowers the tracked end of the log to the given index. Called before the log is truncated. */
-  void cut(long index) {
+  void truncateTo(long index) {
     Position before = position;
     if (index < before.index) {
       position = new Position(before.term, index);

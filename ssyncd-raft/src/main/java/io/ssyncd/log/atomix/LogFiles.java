@@ -6,9 +6,9 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.atomix.disk.CompactedSegments;
 import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.disk.LogCheck;
-import io.ssyncd.log.atomix.disk.ReplacedFiles;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.io.DiskErrors;
 import java.io.File;
@@ -39,7 +39,7 @@ final class LogFiles {
    */
   static final String PREFIX = "ssyncd";
 
-  private static final double NEVER = 1e-9;
+  private static final double MINIMAL_FREE_RATIO = 1e-9;
 
   private final Path directory;
 
@@ -48,9 +48,9 @@ final class LogFiles {
   }
 
   /** Creates the log directory if it is missing, and checks that it is writable. */
-  void prepare() throws LogRefusedException {
+  void ensureWritableDirectory() throws LogRefusedException {
     try {
-      create(directory.toAbsolutePath());
+      createDirectoryDurably(directory.toAbsolutePath());
       if (!DiskErrors.isAccessible(directory, AccessMode.WRITE)) {
         throw new LogRefusedException(
             "The Raft log directory " + directory + " is not writable. Check its owner and mode.");
@@ -80,13 +80,13 @@ final class LogFiles {
    * Creates a private directory like {@link OwnFiles#makeDirectory}, and syncs its parent so that
    * it survives a power failure.
    */
-  private static void create(Path wanted) throws IOException {
-    Path parent = wanted.getParent();
-    if (parent == null || Files.isDirectory(wanted)) {
+  private static void createDirectoryDurably(Path path) throws IOException {
+    Path parent = path.getParent();
+    if (parent == null || Files.isDirectory(path)) {
       return;
     }
-    create(parent);
-    OwnFiles.makeDirectory(wanted);
+    createDirectoryDurably(parent);
+    OwnFiles.makeDirectory(path);
     SegmentFiles.syncDirectory(parent);
   }
 
@@ -97,37 +97,37 @@ final class LogFiles {
    * @return the last index of the log
    * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
    */
-  long check(Ledgers ledgers) throws LogRefusedException {
+  long verifyAndRecover(Ledgers ledgers) throws LogRefusedException {
     try {
-      replaced().delete();
+      compactedSegments().deleteRenamed();
     } catch (IOException e) {
       throw new LogRefusedException("Cannot delete leftover files in " + directory + ": " + e, e);
     }
     requireReadableLock();
     SnapshotCheck snapshots = new SnapshotCheck(directory);
-    snapshots.read();
+    snapshots.verifyAll();
     LogCheck log = new LogCheck(directory, PREFIX, MAX_ENTRY_BYTES);
     long last;
     try {
-      last = log.check(ledgers, snapshots.newest());
+      last = log.verifyAndRecover(ledgers, snapshots.newestValidIndex());
     } catch (LogRefusedException e) {
       snapshots.requireNoDiskError();
-      throw snapshots.damage() == null
+      throw snapshots.describeDamage() == null
           ? e
           : new LogRefusedException(
-              snapshots.damage()
+              snapshots.describeDamage()
                   + ". This member cannot start without that snapshot. "
                   + e.getMessage(),
               e);
     }
-    snapshots.setAside();
+    snapshots.quarantineDamaged();
     if (last > 0) {
-      ConfigurationFile.check(directory);
+      ConfigurationFile.verifyAndRepair(directory);
     }
     return last;
   }
 
-  RaftStorage storage(int segmentBytes) {
+  RaftStorage buildStorage(int segmentBytes) {
     return RaftStorage.builder()
         .withPrefix(PREFIX)
         .withDirectory(directory.toFile())
@@ -137,23 +137,23 @@ final class LogFiles {
         // With these settings and the constant high load that ServerContext reports, Atomix takes
         // its own snapshots only when the disk is almost full.
         .withDynamicCompaction(true)
-        .withFreeDiskBuffer(NEVER)
-        .withFreeMemoryBuffer(NEVER)
+        .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
+        .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)
         .withFlushOnCommit(false)
         .withNamespace(RaftTypes.STORAGE)
         .build();
   }
 
-  ReplacedFiles replaced() {
-    return new ReplacedFiles(directory, PREFIX);
+  CompactedSegments compactedSegments() {
+    return new CompactedSegments(directory, PREFIX);
   }
 
   /**
    * Deletes the compacted log segments and corrupt snapshots that the latest snapshot has
    * superseded.
    */
-  void deleteReplaced() throws IOException {
-    replaced().delete();
+  void deleteObsoleteFiles() throws IOException {
+    compactedSegments().deleteRenamed();
     SnapshotFiles.deleteDamaged(directory);
   }
 
@@ -161,7 +161,7 @@ final class LogFiles {
    * Returns the current disk usage of the log. A snapshot that is still being written is not
    * counted.
    */
-  LogFigures figures() {
+  LogFigures diskUsage() {
     int segments = 0;
     long bytes = 0;
     long index = 0;
@@ -174,9 +174,9 @@ final class LogFiles {
         segments++;
         bytes += file.length();
       } else if (name.matches(PREFIX + "-\\d{1,18}\\.snapshot")) {
-        long its = Long.parseLong(name.replaceAll("\\D", ""));
-        if (its > index) {
-          index = its;
+        long fileIndex = Long.parseLong(name.replaceAll("\\D", ""));
+        if (fileIndex > index) {
+          index = fileIndex;
           snapshotBytes = file.length();
           atMs = file.lastModified();
         }

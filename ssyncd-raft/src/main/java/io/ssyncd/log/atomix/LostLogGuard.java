@@ -17,44 +17,44 @@ final class LostLogGuard {
   static final int MAX_BYTES = 2 * Long.BYTES;
   private static final Logger log = LoggerFactory.getLogger(LostLogGuard.class);
 
-  private final SmallFile file;
-  private @Nullable LastEntry owed;
+  private final ChecksummedFile file;
+  private @Nullable LastEntry catchUpTarget;
 
   /**
    * @throws IllegalArgumentException if the file with the stored catch-up target is malformed
    */
   LostLogGuard(LogConfig config) {
-    file = new SmallFile(config.directory(), FILE, MAX_BYTES);
-    byte[] kept = file.read();
-    owed = kept == null ? null : LastEntry.decode(kept);
+    file = new ChecksummedFile(config.directory(), FILE, MAX_BYTES);
+    byte[] stored = file.read();
+    catchUpTarget = stored == null ? null : LastEntry.decode(stored);
   }
 
   /**
    * Stores the log position that this member must reach before it takes part in elections normally.
    */
-  void owe(LastEntry end) {
-    file.write(end.encode());
-    owed = end;
+  void requireCatchUpTo(LastEntry target) {
+    file.write(target.encode());
+    catchUpTarget = target;
   }
 
   /**
    * Returns whether this member's log has reached its catch-up target, if any. Deletes the stored
    * target once it is reached.
    */
-  boolean mayStand(LastEntry own) {
-    LastEntry end = owed;
-    if (end == null) {
+  boolean mayStandForElection(LastEntry ownLastEntry) {
+    LastEntry target = catchUpTarget;
+    if (target == null) {
       return true;
     }
-    if (!own.reaches(end)) {
+    if (!ownLastEntry.isAtLeastAsUpToDateAs(target)) {
       return false;
     }
     log.info(
         "This member started with an empty Raft log and has now caught up to entry {}. It can now"
             + " vote normally and stand for election again.",
-        own.index());
+        ownLastEntry.index());
     file.delete();
-    owed = null;
+    catchUpTarget = null;
     return true;
   }
 
@@ -62,8 +62,10 @@ final class LostLogGuard {
    * Returns whether this member may vote for the candidate. While a catch-up target is stored, one
    * of the two logs must have reached it.
    */
-  boolean mayVote(LastEntry own, LastEntry candidate) {
-    LastEntry end = owed;
-    return end == null || mayStand(own) || candidate.reaches(end);
+  boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidate) {
+    LastEntry target = catchUpTarget;
+    return target == null
+        || mayStandForElection(ownLastEntry)
+        || candidate.isAtLeastAsUpToDateAs(target);
   }
 }

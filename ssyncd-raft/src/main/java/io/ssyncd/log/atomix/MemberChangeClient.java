@@ -13,20 +13,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * Forwards membership changes to the leader and returns the result. A leader that is to be removed
  * transfers leadership first. A request is encoded as {@code force u8 | change}, see {@link
- * RosterChange}.
+ * MemberListChange}.
  */
 final class MemberChangeClient {
   private static final String SUBJECT = "ssyncd-members";
-  private static final Duration COMMIT = Duration.ofSeconds(6);
-  private static final Duration PATIENCE = Duration.ofSeconds(9);
-  private static final Duration POLL = Duration.ofMillis(20);
-  private static final Duration AGAIN = Duration.ofMillis(100);
+  private static final Duration APPLY_TIMEOUT = Duration.ofSeconds(6);
+  private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(9);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
   private final LogConfig config;
-  private final Member member;
+  private final LocalRaftMember member;
   private final Transport transport;
 
-  MemberChangeClient(LogConfig config, Member member, Transport transport) {
+  MemberChangeClient(LogConfig config, LocalRaftMember member, Transport transport) {
     this.config = config;
     this.member = member;
     this.transport = transport;
@@ -34,124 +34,132 @@ final class MemberChangeClient {
 
   /** Starts handling membership change requests from other members. */
   void start() {
-    transport.handle(
+    transport.registerHandler(
         SUBJECT,
         (from, bytes) -> {
           FieldReader request =
-              new FieldReader("the membership change request", bytes, 1 + RosterChange.MAX_BYTES);
-          boolean force = request.flag();
-          return decide(RosterChange.decode(request.rest()), force)
+              new FieldReader(
+                  "the membership change request", bytes, 1 + MemberListChange.MAX_BYTES);
+          boolean force = request.readBoolean();
+          return validateAndPropose(MemberListChange.decode(request.readRemaining()), force)
               .thenApply(MemberChangeResult::encode);
         });
   }
 
   void stop() {
-    transport.unhandle(SUBJECT);
+    transport.unregisterHandler(SUBJECT);
   }
 
   /**
    * Requests a membership change, and completes when it is committed. See {@link
    * io.ssyncd.log.ReplicatedLog#addMember} for the failures.
    */
-  CompletableFuture<Void> request(RosterChange change, boolean force) {
+  CompletableFuture<Void> request(MemberListChange change, boolean force) {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    Asked asked =
-        new Asked(change, force, System.nanoTime() + PATIENCE.toNanos(), new AtomicBoolean(), done);
-    ask(asked, "no leader is known");
+    PendingChange pending =
+        new PendingChange(
+            change,
+            force,
+            System.nanoTime() + REQUEST_TIMEOUT.toNanos(),
+            new AtomicBoolean(),
+            done);
+    sendToLeader(pending, "no leader is known");
     return done;
   }
 
-  private record Asked(
-      RosterChange change,
+  private record PendingChange(
+      MemberListChange change,
       boolean force,
-      long until,
-      AtomicBoolean doubtful,
+      long deadlineNanos,
+      AtomicBoolean outcomeUnknown,
       CompletableFuture<Void> done) {}
 
-  private void ask(Asked asked, String lastWord) {
-    if (asked.doubtful().get()
-        && asked.change() instanceof RosterChange.Remove remove
+  private void sendToLeader(PendingChange pending, String lastError) {
+    if (pending.outcomeUnknown().get()
+        && pending.change() instanceof MemberListChange.Remove remove
         && remove.name().equals(config.member())
-        && member.outside() != null) {
+        && member.nonMemberReason() != null) {
       // The removal succeeded: the leader removed this member and disconnected before its response
       // arrived.
-      asked.done().complete(null);
+      pending.done().complete(null);
       return;
     }
-    if (System.nanoTime() - asked.until() >= 0 || member.hasEnded()) {
-      asked.done().completeExceptionally(new LogUnavailableException(lastWord));
+    if (System.nanoTime() - pending.deadlineNanos() >= 0 || member.isStopped()) {
+      pending.done().completeExceptionally(new LogUnavailableException(lastError));
       return;
     }
-    String leader = member.embedding.view().leader();
-    CompletableFuture<MemberChangeResult> answer;
+    String leader = member.raftServer.view().leader();
+    CompletableFuture<MemberChangeResult> response;
     if (leader == null) {
-      answer =
+      response =
           CompletableFuture.completedFuture(
-              MemberChangeResult.elsewhere("the membership cannot be changed without a quorum"));
-    } else if (asked.change() instanceof RosterChange.Remove remove
+              MemberChangeResult.notLeader("the membership cannot be changed without a quorum"));
+    } else if (pending.change() instanceof MemberListChange.Remove remove
         && remove.name().equals(leader)) {
-      answer = handOver(leader);
+      response = transferLeadershipFrom(leader);
     } else if (leader.equals(config.member())) {
-      answer = decide(asked.change(), asked.force());
+      response = validateAndPropose(pending.change(), pending.force());
     } else {
-      byte[] request = encode(asked.change(), asked.force());
-      answer =
-          transport.ask(leader, SUBJECT, request, PATIENCE).thenApply(MemberChangeResult::decode);
+      byte[] request = encode(pending.change(), pending.force());
+      response =
+          transport
+              .sendRequest(leader, SUBJECT, request, REQUEST_TIMEOUT)
+              .thenApply(MemberChangeResult::decode);
     }
-    var unused = answer.whenComplete((result, error) -> answered(asked, result, error));
+    var unused = response.whenComplete((result, error) -> onResponse(pending, result, error));
   }
 
-  static byte[] encode(RosterChange change, boolean force) {
-    return new FieldWriter().flag(force).bytes(change.encode()).written();
+  static byte[] encode(MemberListChange change, boolean force) {
+    return new FieldWriter().writeBoolean(force).writeBytes(change.encode()).toByteArray();
   }
 
-  private static String reason(@Nullable Throwable error) {
+  private static String describeError(@Nullable Throwable error) {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     String message = cause == null ? null : cause.getMessage();
     return message == null ? String.valueOf(cause) : message;
   }
 
-  private void answered(
-      Asked asked, @Nullable MemberChangeResult result, @Nullable Throwable error) {
+  private void onResponse(
+      PendingChange pending, @Nullable MemberChangeResult result, @Nullable Throwable error) {
     if (result == null) {
-      asked.doubtful().set(true);
-      again(asked, "the leader did not respond: " + reason(error));
+      pending.outcomeUnknown().set(true);
+      scheduleRetry(pending, "the leader did not respond: " + describeError(error));
       return;
     }
     if (result.code() == MemberChangeResult.Code.REFUSED
-        && asked.doubtful().get()
-        && asked.change() instanceof RosterChange.Remove remove
-        && !member.isKnown(remove.name())) {
+        && pending.outcomeUnknown().get()
+        && pending.change() instanceof MemberListChange.Remove remove
+        && !member.isMember(remove.name())) {
       // The retry was rejected only because an earlier attempt, whose response was lost, had
       // already removed the member.
-      asked.done().complete(null);
+      pending.done().complete(null);
       return;
     }
     switch (result.code()) {
-      case DONE -> asked.done().complete(null);
+      case DONE -> pending.done().complete(null);
       case REFUSED ->
-          asked.done().completeExceptionally(new IllegalArgumentException(result.text()));
+          pending.done().completeExceptionally(new IllegalArgumentException(result.text()));
       case UNAVAILABLE ->
-          asked.done().completeExceptionally(new LogUnavailableException(result.text()));
-      case ELSEWHERE -> again(asked, result.text());
+          pending.done().completeExceptionally(new LogUnavailableException(result.text()));
+      case ELSEWHERE -> scheduleRetry(pending, result.text());
     }
   }
 
-  private void again(Asked asked, String lastWord) {
-    if (member.peersThread.isShutdown()) {
-      asked.done().completeExceptionally(new LogUnavailableException(lastWord));
+  private void scheduleRetry(PendingChange pending, String lastError) {
+    if (member.probeThread.isShutdown()) {
+      pending.done().completeExceptionally(new LogUnavailableException(lastError));
       return;
     }
     var unused =
-        member.peersThread.schedule(
-            () -> ask(asked, lastWord), AGAIN.toMillis(), TimeUnit.MILLISECONDS);
+        member.probeThread.schedule(
+            () -> sendToLeader(pending, lastError), RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private CompletableFuture<MemberChangeResult> handOver(String leader) {
+  private CompletableFuture<MemberChangeResult> transferLeadershipFrom(String leader) {
     LeadershipTransfer transfer = new LeadershipTransfer(config, member);
-    String heir = transfer.heirs(leader).stream().findFirst().orElse(null);
-    if (heir == null) {
+    String successor = transfer.rankSuccessors(leader).stream().findFirst().orElse(null);
+    if (successor == null) {
       return CompletableFuture.completedFuture(
           member.members().size() == 1
               ? MemberChangeResult.refused(leader + " is the last voter and cannot be removed")
@@ -161,24 +169,25 @@ final class MemberChangeClient {
                       + " to succeed it"));
     }
     return transfer
-        .to(heir, Duration.ofSeconds(5))
-        .thenApply(done -> MemberChangeResult.elsewhere(heir + " is now the leader"));
+        .transferTo(successor, Duration.ofSeconds(5))
+        .thenApply(done -> MemberChangeResult.notLeader(successor + " is now the leader"));
   }
 
   /**
    * Runs on the leader: validates the change, commits it, and waits until the Raft configuration
    * reflects it.
    */
-  private CompletableFuture<MemberChangeResult> decide(RosterChange change, boolean force) {
+  private CompletableFuture<MemberChangeResult> validateAndPropose(
+      MemberListChange change, boolean force) {
     return member
-        .embedding
-        .onServer(() -> member.embedding.changes().objection(change, force))
+        .raftServer
+        .callOnRaftThread(() -> member.raftServer.changeValidator().findRejection(change, force))
         .thenCompose(
-            objection -> {
-              if (objection.isPresent()) {
-                return CompletableFuture.completedFuture(objection.get());
+            rejection -> {
+              if (rejection.isPresent()) {
+                return CompletableFuture.completedFuture(rejection.get());
               }
-              return member.embedding.propose(change).thenCompose(done -> settled(change));
+              return member.raftServer.propose(change).thenCompose(done -> awaitApplied(change));
             })
         .exceptionally(
             error ->
@@ -186,34 +195,38 @@ final class MemberChangeClient {
                     "the membership change may or may not have been committed: " + error));
   }
 
-  private CompletableFuture<MemberChangeResult> settled(RosterChange change) {
-    CompletableFuture<MemberChangeResult> settled = new CompletableFuture<>();
-    settle(change, System.nanoTime() + COMMIT.toNanos(), settled);
-    return settled;
+  private CompletableFuture<MemberChangeResult> awaitApplied(MemberListChange change) {
+    CompletableFuture<MemberChangeResult> applied = new CompletableFuture<>();
+    pollUntilApplied(change, System.nanoTime() + APPLY_TIMEOUT.toNanos(), applied);
+    return applied;
   }
 
-  private void settle(
-      RosterChange change, long until, CompletableFuture<MemberChangeResult> settled) {
+  private void pollUntilApplied(
+      MemberListChange change, long deadlineNanos, CompletableFuture<MemberChangeResult> applied) {
     var unused =
         member
-            .embedding
-            .onServer(
-                () -> member.embedding.changes().isDone(change) ? MemberChangeResult.DONE : null)
+            .raftServer
+            .callOnRaftThread(
+                () ->
+                    member.raftServer.changeValidator().isApplied(change)
+                        ? MemberChangeResult.DONE
+                        : null)
             .whenComplete(
                 (done, error) -> {
                   if (done != null && done.isPresent()) {
-                    settled.complete(done.get());
-                  } else if (System.nanoTime() - until >= 0 || member.peersThread.isShutdown()) {
-                    settled.complete(
+                    applied.complete(done.get());
+                  } else if (System.nanoTime() - deadlineNanos >= 0
+                      || member.probeThread.isShutdown()) {
+                    applied.complete(
                         MemberChangeResult.unavailable(
                             "the membership change is committed, but the leader has not finished"
                                 + " updating the Raft configuration; the leader will finish without"
                                 + " further action from you"));
                   } else {
                     var unusedTimer =
-                        member.peersThread.schedule(
-                            () -> settle(change, until, settled),
-                            POLL.toMillis(),
+                        member.probeThread.schedule(
+                            () -> pollUntilApplied(change, deadlineNanos, applied),
+                            POLL_INTERVAL.toMillis(),
                             TimeUnit.MILLISECONDS);
                   }
                 });

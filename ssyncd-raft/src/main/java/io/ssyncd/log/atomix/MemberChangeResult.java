@@ -35,20 +35,20 @@ record MemberChangeResult(Code code, String text) {
     return new MemberChangeResult(Code.UNAVAILABLE, text);
   }
 
-  static MemberChangeResult elsewhere(String text) {
+  static MemberChangeResult notLeader(String text) {
     return new MemberChangeResult(Code.ELSEWHERE, text);
   }
 
   byte[] encode() {
     return new FieldWriter()
-        .u8(code.ordinal())
-        .bytes(text.getBytes(StandardCharsets.UTF_8))
-        .written();
+        .writeU8(code.ordinal())
+        .writeBytes(text.getBytes(StandardCharsets.UTF_8))
+        .toByteArray();
   }
 
   static MemberChangeResult decode(byte[] bytes) {
     FieldReader from = new FieldReader("the membership change response", bytes, MAX_BYTES);
     return new MemberChangeResult(
-        from.oneOf(Code.values()), new String(from.rest(), StandardCharsets.UTF_8));
+        from.readEnum(Code.values()), new String(from.readRemaining(), StandardCharsets.UTF_8));
   }
 }

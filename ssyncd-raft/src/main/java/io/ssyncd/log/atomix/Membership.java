@@ -22,15 +22,15 @@ import org.slf4j.LoggerFactory;
  * removed. Thread-safe.
  *
  * <p>This class sends Atomix no membership events. Reachability is detected from Raft traffic and
- * by {@link Peers}.
+ * by {@link RaftPeerProber}.
  */
 final class Membership implements ClusterMembershipService {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
 
   private final LogConfig config;
-  private final SmallFile file;
-  private final List<Consumer<Roster>> listeners = new CopyOnWriteArrayList<>();
-  private volatile Roster roster;
+  private final ChecksummedFile file;
+  private final List<Consumer<MemberList>> listeners = new CopyOnWriteArrayList<>();
+  private volatile MemberList roster;
 
   /**
    * Loads the stored member list, or uses the configured list if none is stored.
@@ -39,17 +39,17 @@ final class Membership implements ClusterMembershipService {
    */
   Membership(LogConfig config) {
     this.config = config;
-    this.file = new SmallFile(config.directory(), "members", Roster.MAX_BYTES);
-    byte[] kept = file.read();
-    this.roster = kept == null ? Roster.of(config) : Roster.decode(kept);
+    this.file = new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
+    byte[] stored = file.read();
+    this.roster = stored == null ? MemberList.of(config) : MemberList.decode(stored);
   }
 
-  Roster roster() {
+  MemberList roster() {
     return roster;
   }
 
   /** Returns whether the member list contains the local member. */
-  boolean inside() {
+  boolean includesLocalMember() {
     return roster.contains(config.member());
   }
 
@@ -57,27 +57,27 @@ final class Membership implements ClusterMembershipService {
    * Registers a listener for later changes of the member list. Committed changes are reported on
    * the state machine's thread.
    */
-  void onChange(Consumer<Roster> listener) {
+  void addChangeListener(Consumer<MemberList> listener) {
     listeners.add(listener);
   }
 
   /** Applies a committed membership change. Called on the state machine's thread. */
   void apply(long index, byte[] change) {
-    adopt(roster.after(index, RosterChange.decode(change)));
+    adopt(roster.withChange(index, MemberListChange.decode(change)));
   }
 
   /**
    * Stores and uses a member list from the log, a snapshot or another member. A list that is not
    * newer than the current one is ignored.
    */
-  synchronized void adopt(Roster next) {
+  synchronized void adopt(MemberList next) {
     if (next.index() <= roster.index()) {
       return;
     }
-    boolean news = !next.members().equals(roster.members());
+    boolean membersChanged = !next.members().equals(roster.members());
     file.write(next.encode());
     roster = next;
-    if (news) {
+    if (membersChanged) {
       log.info(
           "The cluster members are now {} (since log entry {}).",
           next.members().keySet(),
@@ -88,25 +88,25 @@ final class Membership implements ClusterMembershipService {
 
   @Override
   public Member getLocalMember() {
-    return member(config.member(), config.self());
+    return toAtomixMember(config.member(), config.self());
   }
 
   @Override
   public Set<Member> getMembers() {
     Set<Member> members = new HashSet<>();
-    roster.members().forEach((name, where) -> members.add(member(name, where)));
+    roster.members().forEach((name, address) -> members.add(toAtomixMember(name, address)));
     return members;
   }
 
   @Override
   public @Nullable Member getMember(MemberId id) {
-    LogConfig.MemberAddress where = roster.members().get(id.id());
-    return where == null ? null : member(id.id(), where);
+    LogConfig.MemberAddress address = roster.members().get(id.id());
+    return address == null ? null : toAtomixMember(id.id(), address);
   }
 
-  private static Member member(String name, LogConfig.MemberAddress where) {
+  private static Member toAtomixMember(String name, LogConfig.MemberAddress address) {
     return Member.builder(MemberId.from(name))
-        .withAddress(Address.from(where.host(), where.port()))
+        .withAddress(Address.from(address.host(), address.port()))
         .build();
   }
 

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs one round of pre-votes (Ongaro's dissertation, section 9.6) for a follower whose Atomix
- * election timer has stopped, see {@link Liveness}. Runs on the Raft thread.
+ * election timer has stopped, see {@link LivenessWatchdog}. Runs on the Raft thread.
  */
 final class PreVote {
   private static final Logger log = LoggerFactory.getLogger(PreVote.class);
@@ -48,7 +48,7 @@ final class PreVote {
               .poll(voter.getMember().memberId(), request)
               .whenCompleteAsync(this::onResponse, context.getThreadContext());
     }
-    grant(); // The call above counts this member's own pre-vote.
+    countGrantedVote(); // The call above counts this member's own pre-vote.
   }
 
   private void onResponse(@Nullable PollResponse response, @Nullable Throwable error) {
@@ -57,11 +57,11 @@ final class PreVote {
     } else if (response.term() > context.getTerm()) {
       context.setTerm(response.term());
     } else if (response.accepted()) {
-      grant();
+      countGrantedVote();
     }
   }
 
-  private void grant() {
+  private void countGrantedVote() {
     if (++granted == context.getCluster().getQuorum() && context.getTerm() == term) {
       onMajority.run();
     }

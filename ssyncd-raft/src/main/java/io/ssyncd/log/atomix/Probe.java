@@ -6,14 +6,14 @@ import io.ssyncd.log.ReplicatedLog;
  * A probe request or response between two members. The big-endian encoding is {@code version(1)
  * sent(8) received(8) responded(8) status}.
  *
- * @param sent when the request was sent, in microseconds on any clock of the requester; the
+ * @param sentMicros when the request was sent, in microseconds on any clock of the requester; the
  *     response echoes it
- * @param received when the request arrived, in microseconds since 1970 on the responder's wall
- *     clock; 0 in a request
- * @param answered when the response was sent, on the same clock; 0 in a request
- * @param notice the sender's latest member status message
+ * @param receivedMicros when the request arrived, in microseconds since 1970 on the responder's
+ *     wall clock; 0 in a request
+ * @param respondedMicros when the response was sent, on the same clock; 0 in a request
+ * @param statusMessage the sender's latest member status message
  */
-record Probe(long sent, long received, long answered, byte[] notice) {
+record Probe(long sentMicros, long receivedMicros, long respondedMicros, byte[] statusMessage) {
   private static final byte VERSION = 1;
 
   /** The maximum size of an encoded probe. */
@@ -21,12 +21,12 @@ record Probe(long sent, long received, long answered, byte[] notice) {
 
   byte[] encode() {
     return new FieldWriter()
-        .u8(VERSION)
-        .i64(sent)
-        .i64(received)
-        .i64(answered)
-        .bytes(notice)
-        .written();
+        .writeU8(VERSION)
+        .writeI64(sentMicros)
+        .writeI64(receivedMicros)
+        .writeI64(respondedMicros)
+        .writeBytes(statusMessage)
+        .toByteArray();
   }
 
   /**
@@ -35,7 +35,8 @@ record Probe(long sent, long received, long answered, byte[] notice) {
    * @throws IllegalArgumentException if the bytes are malformed
    */
   static Probe decode(byte[] bytes) {
-    FieldReader from = new FieldReader("the probe message", bytes, MAX_BYTES).version(VERSION);
-    return new Probe(from.i64(), from.i64(), from.i64(), from.rest());
+    FieldReader from =
+        new FieldReader("the probe message", bytes, MAX_BYTES).requireVersion(VERSION);
+    return new Probe(from.readI64(), from.readI64(), from.readI64(), from.readRemaining());
   }
 }

@@ -37,10 +37,14 @@ final class RaftMessaging implements ClusterCommunicationService {
       Function<M, byte[]> encoder,
       Function<byte[], R> decoder,
       MemberId to,
-      @Nullable Duration within) {
+      @Nullable Duration requestTimeout) {
     try {
       return transport
-          .ask(to.id(), subject, encoder.apply(message), within == null ? timeout : within)
+          .sendRequest(
+              to.id(),
+              subject,
+              encoder.apply(message),
+              requestTimeout == null ? timeout : requestTimeout)
           .thenApply(decoder);
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e);
@@ -53,7 +57,7 @@ final class RaftMessaging implements ClusterCommunicationService {
       Function<byte[], M> decoder,
       Function<M, CompletableFuture<R>> handler,
       Function<R, byte[]> encoder) {
-    transport.handle(
+    transport.registerHandler(
         subject,
         (from, payload) -> {
           M message = decoder.apply(payload);
@@ -64,7 +68,7 @@ final class RaftMessaging implements ClusterCommunicationService {
 
   @Override
   public void unsubscribe(String subject) {
-    transport.unhandle(subject);
+    transport.unregisterHandler(subject);
   }
 
   /**
@@ -75,14 +79,14 @@ final class RaftMessaging implements ClusterCommunicationService {
   public <M> CompletableFuture<Void> unicast(
       String subject, M message, Function<M, byte[]> encoder, MemberId to, boolean reliable) {
     return transport
-        .ask(to.id(), subject, encoder.apply(message), timeout)
-        .thenAccept(answer -> {});
+        .sendRequest(to.id(), subject, encoder.apply(message), timeout)
+        .thenAccept(response -> {});
   }
 
   @Override
   public <M> CompletableFuture<Void> subscribe(
       String subject, Function<byte[], M> decoder, Consumer<M> handler, Executor executor) {
-    transport.handle(
+    transport.registerHandler(
         subject,
         (from, payload) ->
             CompletableFuture.supplyAsync(
@@ -97,19 +101,19 @@ final class RaftMessaging implements ClusterCommunicationService {
   @Override
   public <M> void broadcast(
       String subject, M message, Function<M, byte[]> encoder, boolean reliable) {
-    throw unused();
+    throw unsupportedException();
   }
 
   @Override
   public <M> void broadcastIncludeSelf(
       String subject, M message, Function<M, byte[]> encoder, boolean reliable) {
-    throw unused();
+    throw unsupportedException();
   }
 
   @Override
   public <M> void multicast(
       String subject, M message, Function<M, byte[]> encoder, Set<MemberId> to, boolean reliable) {
-    throw unused();
+    throw unsupportedException();
   }
 
   @Override
@@ -119,7 +123,7 @@ final class RaftMessaging implements ClusterCommunicationService {
       Function<M, R> handler,
       Function<R, byte[]> encoder,
       Executor executor) {
-    throw unused();
+    throw unsupportedException();
   }
 
   @Override
@@ -128,10 +132,10 @@ final class RaftMessaging implements ClusterCommunicationService {
       Function<byte[], M> decoder,
       BiConsumer<MemberId, M> handler,
       Executor executor) {
-    throw unused();
+    throw unsupportedException();
   }
 
-  private static UnsupportedOperationException unused() {
+  private static UnsupportedOperationException unsupportedException() {
     return new UnsupportedOperationException(
         "Atomix called a messaging method that ssyncd's Raft transport does not implement");
   }

@@ -102,13 +102,13 @@ import java.util.concurrent.atomic.AtomicLong;
  * remove a registration.
  */
 final class RaftTypes {
-  private static final int FIRST_OF_PROTOCOL = 500;
-  private static final int FIRST_OF_STORAGE = 600;
+  private static final int FIRST_PROTOCOL_TYPE_ID = 500;
+  private static final int FIRST_STORAGE_TYPE_ID = 600;
 
   /** The types in Raft messages between members. */
   static final Namespace PROTOCOL =
-      basic()
-          .nextId(FIRST_OF_PROTOCOL)
+      basicTypesBuilder()
+          .nextId(FIRST_PROTOCOL_TYPE_ID)
           .register(OpenSessionRequest.class)
           .register(OpenSessionResponse.class)
           .register(CloseSessionRequest.class)
@@ -174,8 +174,8 @@ final class RaftTypes {
 
   /** The types in log segments and in the membership file. */
   static final Namespace STORAGE =
-      basic()
-          .nextId(FIRST_OF_STORAGE)
+      basicTypesBuilder()
+          .nextId(FIRST_STORAGE_TYPE_ID)
           .register(CloseSessionEntry.class)
           .register(CommandEntry.class)
           .register(ConfigurationEntry.class)
@@ -199,16 +199,16 @@ final class RaftTypes {
 
   /** The types in an Atomix service configuration. */
   static final Namespace CONFIGURATION =
-      basic().register(ServiceConfig.class).build("ServiceConfig");
+      basicTypesBuilder().register(ServiceConfig.class).build("ServiceConfig");
 
   private RaftTypes() {}
 
-  private static Namespace.Builder basic() {
+  private static Namespace.Builder basicTypesBuilder() {
     return Namespace.builder()
         .register(byte[].class)
-        .register(new NeverSent(), AtomicBoolean.class)
-        .register(new NeverSent(), AtomicInteger.class)
-        .register(new NeverSent(), AtomicLong.class)
+        .register(new RejectingSerializer(), AtomicBoolean.class)
+        .register(new RejectingSerializer(), AtomicInteger.class)
+        .register(new RejectingSerializer(), AtomicLong.class)
         .register(
             new ImmutableListSerializer(),
             ImmutableList.class,
@@ -233,10 +233,10 @@ final class RaftTypes {
         .register(CopyOnWriteArraySet.class)
         .register(
             ArrayList.class, LinkedList.class, HashSet.class, LinkedHashSet.class, ArrayDeque.class)
-        .register(new NeverSent(), HashMultiset.class)
-        .register(new NeverSent(), Multisets.immutableEntry("", 0).getClass())
-        .register(new NeverSent(), Sets.class)
-        .register(new NeverSent(), Maps.immutableEntry("a", "b").getClass())
+        .register(new RejectingSerializer(), HashMultiset.class)
+        .register(new RejectingSerializer(), Multisets.immutableEntry("", 0).getClass())
+        .register(new RejectingSerializer(), Sets.class)
+        .register(new RejectingSerializer(), Maps.immutableEntry("a", "b").getClass())
         .register(new ArraysAsListSerializer(), Arrays.asList().getClass())
         .register(Collections.singletonList(1).getClass())
         .register(Duration.class)
@@ -262,7 +262,7 @@ final class RaftTypes {
   /**
    * Reserves the Kryo ID of a type that never occurs in a valid message, and throws if it is used.
    */
-  private static final class NeverSent extends Serializer<Object> {
+  private static final class RejectingSerializer extends Serializer<Object> {
     @Override
     public void write(Kryo kryo, Output output, Object object) {
       throw new KryoException(object.getClass() + " is not allowed in a Raft message");

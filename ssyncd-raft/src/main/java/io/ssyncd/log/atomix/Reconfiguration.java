@@ -24,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs on the leader and reconciles the Raft configuration with the desired {@link Roster}, one
+ * Runs on the leader and reconciles the Raft configuration with the desired {@link MemberList}, one
  * member at a time (Ongaro's dissertation, section 4.1). Both are in the log, so a new leader
  * continues where its predecessor stopped. A new member votes only after it has nearly caught up,
  * so that it cannot cost the cluster its quorum (section 4.2.1).
@@ -41,55 +41,60 @@ final class Reconfiguration {
    * The maximum number of committed entries that a new member may lack when it is promoted to a
    * voter.
    */
-  private static final long NEARLY = 256;
+  private static final long MAX_PROMOTION_LAG_ENTRIES = 256;
 
   /**
    * The timeout of one reconfiguration step, needed because Atomix may never complete a request.
    */
-  private static final Duration STEP = Duration.ofSeconds(5);
+  private static final Duration STEP_TIMEOUT = Duration.ofSeconds(5);
 
   private final LogConfig config;
   private final RaftContext context;
   private final Membership membership;
   private final LocalServer local;
-  private final HeardTimes heard;
-  private final Function<Operation, CompletableFuture<Answer.Done>> line;
+  private final LastContactTracker lastContact;
+  private final Function<PendingOperation, CompletableFuture<ProposalResponse.Success>>
+      submitOperation;
   private long readyTerm;
-  private boolean busy;
-  private long notBefore = System.nanoTime();
+  private boolean stepInProgress;
+  private long retryAtNanos = System.nanoTime();
 
   /**
-   * @param line proposes an operation from this member
+   * @param submitOperation proposes an operation from this member
    */
   Reconfiguration(
       LogConfig config,
       RaftContext context,
       Membership membership,
       LocalServer local,
-      HeardTimes heard,
-      Function<Operation, CompletableFuture<Answer.Done>> line) {
+      LastContactTracker lastContact,
+      Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation) {
     this.config = config;
     this.context = context;
     this.membership = membership;
     this.local = local;
-    this.heard = heard;
-    this.line = line;
+    this.lastContact = lastContact;
+    this.submitOperation = submitOperation;
   }
 
   /** Starts the next reconfiguration step if this member is the leader and no step is running. */
   void tick() {
-    if (context.getRole() != RaftServer.Role.LEADER || busy || System.nanoTime() < notBefore) {
+    if (context.getRole() != RaftServer.Role.LEADER
+        || stepInProgress
+        || System.nanoTime() < retryAtNanos) {
       return;
     }
     if (readyTerm != context.getTerm()) {
       // A new leader must first apply the entries of earlier terms, so that its member list is
       // current.
       long term = context.getTerm();
-      begin(
-          line.apply(Operation.barrier(STEP)).thenRun(() -> run(() -> readyTerm = term)),
+      trackStep(
+          submitOperation
+              .apply(PendingOperation.barrier(STEP_TIMEOUT))
+              .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
           "apply the log entries of earlier leaders");
     } else {
-      step();
+      startNextStep();
     }
   }
 
@@ -97,22 +102,24 @@ final class Reconfiguration {
    * Returns whether this member is the leader and has applied all entries committed in earlier
    * terms.
    */
-  boolean ready() {
+  boolean isLeaderUpToDate() {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }
 
-  private void step() {
-    Roster roster = membership.roster();
+  private void startNextStep() {
+    MemberList roster = membership.roster();
     if (roster.index() == 0) {
-      begin(propose(new RosterChange.Begin(roster.members())), "record the initial member list");
+      trackStep(
+          propose(new MemberListChange.Initialize(roster.members())),
+          "record the initial member list");
       return;
     }
-    Map<String, RaftMember> configured = configured();
+    Map<String, RaftMember> configured = raftMembersByName();
     for (RaftMember member : configured.values()) {
       String name = member.memberId().id();
       if (!roster.contains(name) && !name.equals(config.member())) {
         LeaveRequest request = LeaveRequest.builder().withMember(member).build();
-        begin(accepted(local.leave.apply(request)), "remove member " + name);
+        trackStep(requireOk(local.leave.apply(request)), "remove member " + name);
         return;
       }
     }
@@ -120,31 +127,35 @@ final class Reconfiguration {
       RaftMember member = configured.get(name);
       if (member == null) {
         JoinRequest request =
-            JoinRequest.builder().withMember(typed(name, RaftMember.Type.PROMOTABLE)).build();
-        begin(accepted(local.join.apply(request)), "add member " + name);
+            JoinRequest.builder()
+                .withMember(newRaftMember(name, RaftMember.Type.PROMOTABLE))
+                .build();
+        trackStep(requireOk(local.join.apply(request)), "add member " + name);
         return;
       }
-      if (member.getType() != RaftMember.Type.ACTIVE && caughtUp(name)) {
-        begin(accepted(local.reconfigure.apply(vote(name))), "make " + name + " a voter");
+      if (member.getType() != RaftMember.Type.ACTIVE && hasCaughtUp(name)) {
+        trackStep(
+            requireOk(local.reconfigure.apply(buildPromotionRequest(name))),
+            "make " + name + " a voter");
         return;
       }
     }
   }
 
-  private ReconfigureRequest vote(String name) {
+  private ReconfigureRequest buildPromotionRequest(String name) {
     Configuration now = context.getCluster().getConfiguration();
     return ReconfigureRequest.builder()
         .withIndex(now.index())
         .withTerm(now.term())
-        .withMember(typed(name, RaftMember.Type.ACTIVE))
+        .withMember(newRaftMember(name, RaftMember.Type.ACTIVE))
         .build();
   }
 
-  private static RaftMember typed(String name, RaftMember.Type type) {
+  private static RaftMember newRaftMember(String name, RaftMember.Type type) {
     return new DefaultRaftMember(MemberId.from(name), type, Instant.now());
   }
 
-  Map<String, RaftMember> configured() {
+  Map<String, RaftMember> raftMembersByName() {
     Map<String, RaftMember> members = new TreeMap<>();
     context
         .getCluster()
@@ -153,47 +164,50 @@ final class Reconfiguration {
     return members;
   }
 
-  private boolean caughtUp(String name) {
+  private boolean hasCaughtUp(String name) {
     RaftMemberContext state = context.getCluster().getMemberState(MemberId.from(name));
     return state != null
         && state.getFailureCount() == 0
         && state.getMatchIndex() > 0
-        && state.getMatchIndex() + NEARLY >= context.getCommitIndex()
-        && heard.within(name, config.electionTimeout());
+        && state.getMatchIndex() + MAX_PROMOTION_LAG_ENTRIES >= context.getCommitIndex()
+        && lastContact.hadContactWithin(name, config.electionTimeout());
   }
 
-  CompletableFuture<Void> propose(RosterChange change) {
-    return line.apply(Operation.members(change, STEP)).thenAccept(done -> {});
+  CompletableFuture<Void> propose(MemberListChange change) {
+    return submitOperation
+        .apply(PendingOperation.membershipChange(change, STEP_TIMEOUT))
+        .thenAccept(done -> {});
   }
 
-  private static <R extends RaftResponse> CompletableFuture<Void> accepted(
+  private static <R extends RaftResponse> CompletableFuture<Void> requireOk(
       CompletableFuture<R> response) {
     return response.thenAccept(
-        answer -> {
-          if (answer.status() != RaftResponse.Status.OK) {
-            throw new IllegalStateException("refused: " + answer.error());
+        raftResponse -> {
+          if (raftResponse.status() != RaftResponse.Status.OK) {
+            throw new IllegalStateException("refused: " + raftResponse.error());
           }
         });
   }
 
-  private void begin(CompletableFuture<Void> step, String what) {
-    busy = true;
+  private void trackStep(CompletableFuture<Void> step, String description) {
+    stepInProgress = true;
     var unused =
-        step.orTimeout(STEP.toMillis(), TimeUnit.MILLISECONDS)
-            .whenComplete((done, error) -> run(() -> ended(what, error)));
+        step.orTimeout(STEP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .whenComplete(
+                (done, error) -> runOnRaftThread(() -> onStepCompleted(description, error)));
   }
 
-  private void ended(String what, @Nullable Throwable error) {
-    busy = false;
+  private void onStepCompleted(String description, @Nullable Throwable error) {
+    stepInProgress = false;
     if (error == null) {
-      log.info("The leader completed the membership task \"{}\".", what);
+      log.info("The leader completed the membership task \"{}\".", description);
     } else {
-      log.info("The leader could not {} and will retry: {}", what, error.toString());
-      notBefore = System.nanoTime() + config.electionTimeout().toNanos();
+      log.info("The leader could not {} and will retry: {}", description, error.toString());
+      retryAtNanos = System.nanoTime() + config.electionTimeout().toNanos();
     }
   }
 
-  private void run(Runnable task) {
+  private void runOnRaftThread(Runnable task) {
     context.getThreadContext().execute(task);
   }
 }

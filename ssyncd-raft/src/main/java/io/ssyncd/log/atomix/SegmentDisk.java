@@ -15,19 +15,19 @@ import java.util.SortedMap;
  * all segments after a truncation. On Linux, syncing a file also covers writes through a memory
  * mapping. Not thread-safe.
  */
-final class SegmentDisk implements Syncer.Disk {
+final class SegmentDisk implements LogSyncer.Disk {
   private final Path directory;
   private final String prefix;
-  private final Force force;
+  private final FileSync fileSync;
   private long newestSynced;
 
   /** The fsync operations, which tests can replace. */
-  interface Force {
+  interface FileSync {
     /** Syncs the content of a file to disk. */
-    void file(Path file) throws IOException;
+    void syncFile(Path file) throws IOException;
 
     /** Syncs a directory, so that file creations and deletions survive a power failure. */
-    void names(Path directory) throws IOException;
+    void syncDirectory(Path directory) throws IOException;
   }
 
   /**
@@ -35,27 +35,27 @@ final class SegmentDisk implements Syncer.Disk {
    *     prefix-NUMBER.log}
    */
   SegmentDisk(Path directory, String prefix) {
-    this(directory, prefix, new Real());
+    this(directory, prefix, new ChannelFileSync());
   }
 
   /** Creates an instance whose fsync operations a test supplies. */
-  SegmentDisk(Path directory, String prefix, Force force) {
+  SegmentDisk(Path directory, String prefix, FileSync fileSync) {
     this.directory = directory;
     this.prefix = prefix;
-    this.force = force;
+    this.fileSync = fileSync;
   }
 
   @Override
-  public void cut() {
+  public void beforeTruncation() {
     newestSynced = 0;
   }
 
   @Override
   public void sync() throws IOException {
-    if (newestSynced != 0 && exists(newestSynced) && !exists(newestSynced + 1)) {
-      force.file(SegmentFiles.file(directory, prefix, newestSynced));
+    if (newestSynced != 0 && segmentExists(newestSynced) && !segmentExists(newestSynced + 1)) {
+      fileSync.syncFile(SegmentFiles.file(directory, prefix, newestSynced));
     } else {
-      syncAllSince();
+      syncChangedSegments();
     }
   }
 
@@ -63,30 +63,30 @@ final class SegmentDisk implements Syncer.Disk {
    * Returns whether the segment with this number exists. Segments are numbered consecutively, and
    * two such checks are ten times faster than a directory listing.
    */
-  private boolean exists(long number) {
+  private boolean segmentExists(long number) {
     return Files.exists(SegmentFiles.file(directory, prefix, number));
   }
 
-  private void syncAllSince() throws IOException {
+  private void syncChangedSegments() throws IOException {
     SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix);
     if (files.isEmpty()) {
       throw new IOException(directory + " contains no log segment");
     }
-    boolean startedAnew = files.lastKey() < newestSynced;
+    boolean wasReset = files.lastKey() < newestSynced;
     for (Map.Entry<Long, Path> file : files.entrySet()) {
-      if (startedAnew || file.getKey() >= newestSynced) {
-        force.file(file.getValue());
+      if (wasReset || file.getKey() >= newestSynced) {
+        fileSync.syncFile(file.getValue());
       }
     }
     if (files.lastKey() != newestSynced) {
-      force.names(directory);
+      fileSync.syncDirectory(directory);
       newestSynced = files.lastKey();
     }
   }
 
-  private static final class Real implements Force {
+  private static final class ChannelFileSync implements FileSync {
     @Override
-    public void file(Path file) throws IOException {
+    public void syncFile(Path file) throws IOException {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(false);
       } catch (NoSuchFileException e) {
@@ -99,7 +99,7 @@ final class SegmentDisk implements Syncer.Disk {
     }
 
     @Override
-    public void names(Path directory) throws IOException {
+    public void syncDirectory(Path directory) throws IOException {
       SegmentFiles.syncDirectory(directory);
     }
   }

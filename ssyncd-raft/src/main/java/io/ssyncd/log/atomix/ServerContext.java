@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An Atomix Raft context that stores votes in a {@link VoteLedger}, snapshots in {@link
- * SyncedSnapshots}, and the membership in a {@link ConfigurationStore}.
+ * SyncedSnapshotStore}, and the membership in a {@link ConfigurationStore}.
  *
  * <p>{@link SnapshotTaker} replaces Atomix's own snapshots. Atomix would take one every 10 s when a
  * segment is compactable, hold it in memory for another 10 to 20 s, and keep it even if it is
@@ -38,15 +38,15 @@ final class ServerContext extends RaftContext {
    * Always reports high load, which suppresses Atomix's own snapshots. Its constructor requires a
    * thread context, which is closed right afterwards.
    */
-  private final LoadMonitor always;
+  private final LoadMonitor highLoadMonitor;
 
   private final VoteLedger votes;
-  private final Halt halt;
+  private final FatalErrorHandler halt;
   private final @Nullable IndexedRaftLog log;
   private final @Nullable GuardedLogWriter writer;
-  private final @Nullable SyncedSnapshots snapshots;
+  private final @Nullable SyncedSnapshotStore snapshots;
   private final @Nullable ConfigurationStore members;
-  private @Nullable Runnable committed;
+  private @Nullable Runnable commitListener;
 
   ServerContext(
       String name,
@@ -71,30 +71,30 @@ final class ServerContext extends RaftContext {
     }
     Path directory = storage.directory().toPath();
     this.snapshots =
-        new SyncedSnapshots(storage, () -> SegmentFiles.syncDirectory(directory), halt);
+        new SyncedSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
     this.members = new ConfigurationStore(storage);
     ThreadContext idle = new SingleThreadContext("raft-load-" + name);
-    always = new AlwaysHigh(idle);
+    highLoadMonitor = new HighLoadMonitor(idle);
     idle.close();
   }
 
   /** Sets the listener that runs on the Raft thread whenever the commit index advances. */
-  void onCommitted(Runnable listener) {
-    committed = listener;
+  void setCommitListener(Runnable listener) {
+    commitListener = listener;
   }
 
   @Override
   public long setCommitIndex(long commitIndex) {
     long previous = super.setCommitIndex(commitIndex);
-    if (commitIndex > previous && committed != null) {
-      committed.run();
+    if (commitIndex > previous && commitListener != null) {
+      commitListener.run();
     }
     return previous;
   }
 
   @Override
   public LoadMonitor getLoadMonitor() {
-    return always;
+    return highLoadMonitor;
   }
 
   @Override
@@ -129,7 +129,7 @@ final class ServerContext extends RaftContext {
 
   @Override
   public @Nullable MemberId getLastVotedFor() {
-    String candidate = votes.vote(getTerm());
+    String candidate = votes.votedFor(getTerm());
     return candidate == null ? null : MemberId.from(candidate);
   }
 
@@ -137,18 +137,18 @@ final class ServerContext extends RaftContext {
   public void setLastVotedFor(MemberId candidate) {
     long term = getTerm();
     try {
-      if (!votes.cast(term, candidate.id())) {
-        String why = "this member was about to vote twice in term " + term;
-        throw halt.now(why, new IllegalStateException(why));
+      if (!votes.tryRecordVote(term, candidate.id())) {
+        String reason = "this member was about to vote twice in term " + term;
+        throw halt.halt(reason, new IllegalStateException(reason));
       }
     } catch (IOException e) {
-      throw halt.now("cannot write this member's vote to disk: " + e, e);
+      throw halt.halt("cannot write this member's vote to disk: " + e, e);
     }
     super.setLastVotedFor(candidate);
   }
 
-  private static final class AlwaysHigh extends LoadMonitor {
-    AlwaysHigh(ThreadContext thread) {
+  private static final class HighLoadMonitor extends LoadMonitor {
+    HighLoadMonitor(ThreadContext thread) {
       super(1, 1, thread);
     }
 

@@ -26,7 +26,7 @@ final class ServerThread {
    *     thread has stopped
    * @throws IllegalStateException if the task throws, with that exception as the cause
    */
-  void run(Runnable task, Duration timeout) throws TimeoutException {
+  void runAndWait(Runnable task, Duration timeout) throws TimeoutException {
     CompletableFuture<Void> done = new CompletableFuture<>();
     execute(
         () -> {

@@ -29,10 +29,10 @@ import org.slf4j.LoggerFactory;
 final class SnapshotCheck {
   private static final int HEADER_BYTES = 64;
   private static final int VERSION = 1;
-  private static final int VERSION_AT = 16;
-  private static final int COMPLETE_AT = 20;
-  private static final int MAX_SESSIONS = 1_000_000;
-  private static final int LONGS_OF_A_SESSION = 7;
+  private static final int VERSION_OFFSET = 16;
+  private static final int COMPLETE_FLAG_OFFSET = 20;
+  private static final int MAX_CLIENT_SESSIONS = 1_000_000;
+  private static final int LONGS_PER_CLIENT_SESSION = 7;
   private static final Logger log = LoggerFactory.getLogger(SnapshotCheck.class);
 
   private final Path directory;
@@ -49,13 +49,13 @@ final class SnapshotCheck {
    *
    * @throws LogRefusedException if the directory cannot be read
    */
-  void read() throws LogRefusedException {
+  void verifyAll() throws LogRefusedException {
     try (DirectoryStream<Path> files =
         Files.newDirectoryStream(directory, LogFiles.PREFIX + "-*" + SnapshotFiles.SUFFIX)) {
-      SnapshotFiles.deleteGrowing(directory);
+      SnapshotFiles.deleteTempFiles(directory);
       for (Path file : files) {
         try {
-          newest = Math.max(newest, read(file));
+          newest = Math.max(newest, verifySnapshot(file));
         } catch (IOException | RuntimeException e) {
           // Atomix's buffers can throw any runtime exception for corrupt input.
           damaged.put(file, String.valueOf(e.getMessage()));
@@ -72,12 +72,12 @@ final class SnapshotCheck {
   }
 
   /** Returns the index of the newest valid snapshot, or 0 if there is none. */
-  long newest() {
+  long newestValidIndex() {
     return newest;
   }
 
   /** Returns a description of the corrupt snapshot files, or null if there are none. */
-  @Nullable String damage() {
+  @Nullable String describeDamage() {
     return damaged.isEmpty()
         ? null
         : damaged.entrySet().stream()
@@ -89,11 +89,11 @@ final class SnapshotCheck {
    * Renames corrupt snapshots so that Atomix ignores them. The caller has verified that the log and
    * any older snapshot cover their content.
    */
-  void setAside() throws LogRefusedException {
+  void quarantineDamaged() throws LogRefusedException {
     for (Map.Entry<Path, String> file : damaged.entrySet()) {
-      Path aside = SnapshotFiles.damaged(file.getKey());
+      Path quarantinePath = SnapshotFiles.quarantinePath(file.getKey());
       try {
-        Files.move(file.getKey(), aside, StandardCopyOption.REPLACE_EXISTING);
+        Files.move(file.getKey(), quarantinePath, StandardCopyOption.REPLACE_EXISTING);
       } catch (IOException e) {
         throw new LogRefusedException(
             "The snapshot "
@@ -107,7 +107,7 @@ final class SnapshotCheck {
               + " entries that the snapshot covered. The file was renamed to {}.",
           file.getKey(),
           file.getValue(),
-          aside);
+          quarantinePath);
     }
   }
 
@@ -123,14 +123,14 @@ final class SnapshotCheck {
     }
   }
 
-  private static long read(Path file) throws IOException {
+  private static long verifySnapshot(Path file) throws IOException {
     long size = Files.size(file);
     if (size < HEADER_BYTES) {
-      throw cut(size);
+      throw truncatedHeaderException(size);
     }
     try (Buffer in = FileBuffer.allocate(file.toFile(), HEADER_BYTES)) {
       long index = in.readLong(0);
-      int version = in.readInt(VERSION_AT);
+      int version = in.readInt(VERSION_OFFSET);
       if (!file.getFileName()
               .toString()
               .equals(LogFiles.PREFIX + "-" + index + SnapshotFiles.SUFFIX)
@@ -138,11 +138,11 @@ final class SnapshotCheck {
         throw new IOException(
             "the header has an unexpected index (" + index + ") or version (" + version + ")");
       }
-      if (!in.readBoolean(COMPLETE_AT)) {
+      if (!in.readBoolean(COMPLETE_FLAG_OFFSET)) {
         return 0;
       }
       if (size < HEADER_BYTES + Integer.BYTES) {
-        throw cut(size);
+        throw truncatedHeaderException(size);
       }
       int length = in.position(HEADER_BYTES).readInt();
       if (length < 0 || length > size - HEADER_BYTES - Integer.BYTES) {
@@ -151,17 +151,17 @@ final class SnapshotCheck {
       }
       in.limit(HEADER_BYTES + Integer.BYTES + length);
       while (in.hasRemaining()) {
-        service(in);
+        verifyServiceSection(in);
       }
       return index;
     }
   }
 
-  private static IOException cut(long size) {
+  private static IOException truncatedHeaderException(long size) {
     return new IOException("the header is truncated after " + size + " bytes");
   }
 
-  private static void service(Buffer in) throws IOException {
+  private static void verifyServiceSection(Buffer in) throws IOException {
     int length = in.readInt();
     int end = in.position() + length;
     if (length < 0 || length > in.remaining()) {
@@ -172,7 +172,7 @@ final class SnapshotCheck {
               + length
               + " bytes");
     }
-    names(in);
+    verifyServiceNames(in);
     int configuration = in.readInt();
     if (configuration < 0 || configuration > in.remaining()) {
       throw new IOException(
@@ -181,10 +181,10 @@ final class SnapshotCheck {
               + " bytes");
     }
     in.skip(configuration);
-    names(in);
+    verifyServiceNames(in);
     in.skip(2 * Long.BYTES);
     int sessions = in.readInt();
-    if (sessions < 0 || sessions > MAX_SESSIONS) {
+    if (sessions < 0 || sessions > MAX_CLIENT_SESSIONS) {
       throw new IOException("the number of Raft client sessions (" + sessions + ") is invalid");
     }
     for (int i = 0; i < sessions; i++) {
@@ -194,22 +194,22 @@ final class SnapshotCheck {
       if (member == null || consistency == null) {
         throw new IOException("a Raft client session has no member name");
       }
-      in.skip(LONGS_OF_A_SESSION * Long.BYTES);
+      in.skip(LONGS_PER_CLIENT_SESSION * Long.BYTES);
     }
-    table(in, end);
+    verifyStateFrame(in, end);
   }
 
-  private static void names(Buffer in) throws IOException {
+  private static void verifyServiceNames(Buffer in) throws IOException {
     in.skip(Long.BYTES);
     String type = in.readString();
     String name = in.readString();
-    if (!TableType.NAME.equals(type) || !TableType.NAME.equals(name)) {
+    if (!StateMachineServiceType.NAME.equals(type) || !StateMachineServiceType.NAME.equals(name)) {
       throw new IOException(
           "a section of the snapshot has the unknown type " + type + " or name " + name);
     }
   }
 
-  private static void table(Buffer in, int end) throws IOException {
+  private static void verifyStateFrame(Buffer in, int end) throws IOException {
     SnapshotFrame.Header unused = SnapshotFrame.readHeader(in);
     SnapshotFrame.Reader reader = new SnapshotFrame.Reader(in);
     reader.drain();

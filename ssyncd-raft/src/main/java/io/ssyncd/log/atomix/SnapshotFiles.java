@@ -10,8 +10,8 @@ final class SnapshotFiles {
   /** The file name suffix that only complete snapshots have. */
   static final String SUFFIX = ".snapshot";
 
-  private static final String GROWING = SUFFIX + ".new";
-  private static final String DAMAGED = ".damaged";
+  private static final String TEMP_SUFFIX = SUFFIX + ".new";
+  private static final String DAMAGED_SUFFIX = ".damaged";
 
   private SnapshotFiles() {}
 
@@ -24,29 +24,29 @@ final class SnapshotFiles {
    * Returns the temporary path to which a snapshot is written. {@code number} distinguishes
    * snapshots with the same index.
    */
-  static Path growing(Path file, long number) {
+  static Path tempPath(Path file, long number) {
     return file.resolveSibling(
-        file.getFileName() + GROWING.substring(SUFFIX.length()) + "-" + number);
+        file.getFileName() + TEMP_SUFFIX.substring(SUFFIX.length()) + "-" + number);
   }
 
   /** Returns the path to which a corrupt snapshot is renamed. */
-  static Path damaged(Path file) {
-    return file.resolveSibling(file.getFileName() + DAMAGED);
+  static Path quarantinePath(Path file) {
+    return file.resolveSibling(file.getFileName() + DAMAGED_SUFFIX);
   }
 
   /** Deletes the unfinished snapshots that an earlier process left behind. */
-  static void deleteGrowing(Path directory) throws IOException {
-    delete(directory, GROWING + "-*");
+  static void deleteTempFiles(Path directory) throws IOException {
+    delete(directory, TEMP_SUFFIX + "-*");
   }
 
   /** Deletes the quarantined corrupt snapshots, once a newer snapshot has superseded them. */
   static void deleteDamaged(Path directory) throws IOException {
-    delete(directory, SUFFIX + DAMAGED);
+    delete(directory, SUFFIX + DAMAGED_SUFFIX);
   }
 
-  private static void delete(Path directory, String end) throws IOException {
+  private static void delete(Path directory, String nameSuffix) throws IOException {
     try (DirectoryStream<Path> files =
-        Files.newDirectoryStream(directory, LogFiles.PREFIX + "-*" + end)) {
+        Files.newDirectoryStream(directory, LogFiles.PREFIX + "-*" + nameSuffix)) {
       for (Path file : files) {
         Files.delete(file);
       }

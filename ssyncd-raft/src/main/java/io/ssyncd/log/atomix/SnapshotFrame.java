@@ -12,7 +12,7 @@ import java.util.zip.CRC32C;
  * The format of ssyncd's state within an Atomix snapshot. A header (magic, version, last index) is
  * followed by chunks of {@code length, running checksum, bytes}, and then by an empty chunk with
  * the total size. This detects empty, truncated and corrupt snapshots. Since version 2, the payload
- * starts with a length-prefixed {@link Roster}.
+ * starts with a length-prefixed {@link MemberList}.
  */
 final class SnapshotFrame {
   /** The maximum payload size of one checksummed chunk. */
@@ -135,7 +135,7 @@ final class SnapshotFrame {
       to.writeLong(total);
     }
 
-    long total() {
+    long totalBytes() {
       return total;
     }
   }
@@ -158,7 +158,7 @@ final class SnapshotFrame {
 
     @Override
     public int read() throws IOException {
-      return available(1) ? chunk[position++] & 0xff : -1;
+      return fillBuffer(1) ? chunk[position++] & 0xff : -1;
     }
 
     @Override
@@ -167,7 +167,7 @@ final class SnapshotFrame {
       if (length == 0) {
         return 0;
       }
-      if (!available(1)) {
+      if (!fillBuffer(1)) {
         return -1;
       }
       int part = Math.min(length, chunk.length - position);
@@ -178,12 +178,12 @@ final class SnapshotFrame {
 
     /** Skips the remaining bytes, so that all checksums and the end marker are verified. */
     void drain() throws IOException {
-      while (available(1)) {
+      while (fillBuffer(1)) {
         position = chunk.length;
       }
     }
 
-    private boolean available(int wanted) throws IOException {
+    private boolean fillBuffer(int wanted) throws IOException {
       while (chunk.length - position < wanted && !ended) {
         nextChunk();
       }
@@ -191,7 +191,7 @@ final class SnapshotFrame {
     }
 
     private void nextChunk() throws IOException {
-      require(CHUNK_HEADER_BYTES);
+      requireRemaining(CHUNK_HEADER_BYTES);
       int length = from.readInt();
       int expected = from.readInt();
       if (length < 0 || length > CHUNK_BYTES) {
@@ -205,7 +205,7 @@ final class SnapshotFrame {
       chunk = new byte[length];
       position = 0;
       if (length > 0) {
-        require(length);
+        requireRemaining(length);
         from.read(chunk, 0, length);
         checksum.update(chunk, 0, length);
       }
@@ -214,13 +214,13 @@ final class SnapshotFrame {
       }
       total += length;
       if (length == 0) {
-        end();
+        verifyTrailer();
       }
     }
 
-    private void end() throws IOException {
+    private void verifyTrailer() throws IOException {
       ended = true;
-      require(Long.BYTES);
+      requireRemaining(Long.BYTES);
       long expected = from.readLong();
       if (expected != total) {
         throw new IOException(
@@ -232,7 +232,7 @@ final class SnapshotFrame {
       }
     }
 
-    private void require(int bytes) throws IOException {
+    private void requireRemaining(int bytes) throws IOException {
       if (from.remaining() < bytes) {
         throw new IOException("the snapshot is truncated after " + total + " bytes");
       }

@@ -32,12 +32,13 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The state machine's thread only captures the state, and a writer thread saves it while entries
  * continue to be applied. A snapshot takes effect when it is finalised by a rename, see {@link
- * SyncedSnapshots}. Finalising waits until the next entry is applied, because Atomix would
+ * SyncedSnapshotStore}. Finalising waits until the next entry is applied, because Atomix would
  * otherwise reload the snapshot. It also waits until reachable followers have passed the snapshot's
  * index, because Atomix would otherwise send them the snapshot instead of a few entries.
  *
- * <p>Runs on the Raft thread, except that {@link #note} runs on the state machine's thread and file
- * I/O on the writer thread. Any thread may call {@link #now} and {@link #end}.
+ * <p>Runs on the Raft thread, except that {@link #captureState} runs on the state machine's thread
+ * and file I/O on the writer thread. Any thread may call {@link #requestSnapshot} and {@link
+ * #stop}.
  */
 final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
@@ -46,38 +47,43 @@ final class SnapshotTaker {
    * The maximum time for which finalising a snapshot waits for the next entry and for followers to
    * catch up.
    */
-  private static final long RIPE_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final long MAX_FINALIZE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /** The maximum time for which shutdown waits for a snapshot that is being written. */
-  private static final long END_SECONDS = 10;
+  private static final long STOP_TIMEOUT_SECONDS = 10;
 
   private final RaftContext context;
-  private final Replica replica;
+  private final StateMachineAdapter replica;
   private final LogFiles files;
-  private final long boundBytes;
-  private final Halt halt;
+  private final long thresholdBytes;
+  private final FatalErrorHandler halt;
   private final ThreadPoolExecutor writer;
-  private final List<CompletableFuture<Void>> waiting = new ArrayList<>();
-  private final List<CompletableFuture<Void>> waitingForNext = new ArrayList<>();
-  private final Set<CompletableFuture<Void>> open = ConcurrentHashMap.newKeySet();
-  private volatile boolean ended;
-  private Runnable onTaken = () -> {};
+  private final List<CompletableFuture<Void>> currentWaiters = new ArrayList<>();
+  private final List<CompletableFuture<Void>> nextWaiters = new ArrayList<>();
+  private final Set<CompletableFuture<Void>> pendingRequests = ConcurrentHashMap.newKeySet();
+  private volatile boolean stopped;
+  private Runnable onWritten = () -> {};
   private boolean writing;
-  private @Nullable Taken taken;
-  private long lastBytes;
+  private @Nullable WrittenSnapshot awaitingFinalization;
+  private long lastSnapshotBytes;
   private volatile long ownIndex;
 
-  private record Taken(Snapshot snapshot, long bytes, long at) {}
+  private record WrittenSnapshot(Snapshot snapshot, long bytes, long writtenAtNanos) {}
 
   /**
    * @param files the directory with the log segments and snapshots
-   * @param boundBytes the log size above which a snapshot is taken
+   * @param thresholdBytes the log size above which a snapshot is taken
    */
-  SnapshotTaker(RaftContext context, Replica replica, LogFiles files, long boundBytes, Halt halt) {
+  SnapshotTaker(
+      RaftContext context,
+      StateMachineAdapter replica,
+      LogFiles files,
+      long thresholdBytes,
+      FatalErrorHandler halt) {
     this.context = context;
     this.replica = replica;
     this.files = files;
-    this.boundBytes = boundBytes;
+    this.thresholdBytes = thresholdBytes;
     this.halt = halt;
     this.writer =
         new ThreadPoolExecutor(
@@ -95,49 +101,50 @@ final class SnapshotTaker {
    * requested.
    */
   void tick() {
-    Taken ripening = taken;
-    if (ripening != null) {
-      if (ripe(ripening)) {
-        taken = null;
-        complete(ripening);
+    WrittenSnapshot pending = awaitingFinalization;
+    if (pending != null) {
+      if (isReadyToFinalize(pending)) {
+        awaitingFinalization = null;
+        finalizeSnapshot(pending);
       }
-    } else if (!writing && (!waiting.isEmpty() || due())) {
-      begin();
+    } else if (!writing && (!currentWaiters.isEmpty() || isSnapshotDue())) {
+      startSnapshot();
     }
   }
 
   /**
    * Requests a snapshot regardless of the log's size.
    *
-   * @param nudge appends an entry, which an idle log needs before the snapshot can be finalised
+   * @param appendNoOp appends an entry, which an idle log needs before the snapshot can be
+   *     finalised
    * @return completes when a snapshot started after this call is finalised and the log is
    *     compacted; fails with {@link LogUnavailableException} if the log closes first
    */
-  CompletableFuture<Void> now(Runnable nudge) {
+  CompletableFuture<Void> requestSnapshot(Runnable appendNoOp) {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    open.add(done);
-    var unused = done.whenComplete((ok, error) -> open.remove(done));
-    hand(() -> wanted(done, nudge), context.getThreadContext());
-    if (ended) {
-      end();
+    pendingRequests.add(done);
+    var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
+    executeUnlessStopped(() -> addWaiter(done, appendNoOp), context.getThreadContext());
+    if (stopped) {
+      stop();
     }
     return done;
   }
 
-  private void wanted(CompletableFuture<Void> done, Runnable nudge) {
-    onTaken = nudge;
+  private void addWaiter(CompletableFuture<Void> done, Runnable appendNoOp) {
+    onWritten = appendNoOp;
     // A snapshot in progress predates this request, so the caller must wait for the next one.
-    (writing || taken != null ? waitingForNext : waiting).add(done);
+    (writing || awaitingFinalization != null ? nextWaiters : currentWaiters).add(done);
   }
 
   /** Fails all pending snapshot requests, and waits for the writer thread to stop. */
-  void end() {
-    ended = true;
+  void stop() {
+    stopped = true;
     LogUnavailableException why = new LogUnavailableException("the Raft log is closed");
-    open.forEach(done -> done.completeExceptionally(why));
+    pendingRequests.forEach(done -> done.completeExceptionally(why));
     writer.shutdown();
     try {
-      if (!writer.awaitTermination(END_SECONDS, TimeUnit.SECONDS)) {
+      if (!writer.awaitTermination(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         log.warn(
             "Stopping while a snapshot is still being written. The next start deletes the"
                 + " incomplete file.");
@@ -150,65 +157,65 @@ final class SnapshotTaker {
   /**
    * Returns the index of the latest snapshot that this process took itself, or 0 if it took none.
    */
-  long ownIndex() {
+  long lastOwnSnapshotIndex() {
     return ownIndex;
   }
 
-  private boolean due() {
+  private boolean isSnapshotDue() {
     long applied = context.getLastApplied();
     return context.getLog().isCompactable(applied)
-        && files.logBytes() > Math.max(boundBytes, lastBytes);
+        && files.logBytes() > Math.max(thresholdBytes, lastSnapshotBytes);
   }
 
-  private void begin() {
+  private void startSnapshot() {
     writing = true;
-    context.getServiceManager().executor().execute(this::note);
+    context.getServiceManager().executor().execute(this::captureState);
   }
 
   /**
    * Captures the state for a snapshot. Runs on the state machine's thread, so no entry is applied
    * meanwhile.
    */
-  private void note() {
-    halt.check();
+  private void captureState() {
+    halt.throwIfHalted();
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
       // The current snapshot already covers this index. The in-memory state may even be older,
       // because Atomix loads a received snapshot only when it applies the next entry.
-      hand(this::nothingNew, context.getThreadContext());
+      executeUnlessStopped(this::onSnapshotUnnecessary, context.getThreadContext());
       return;
     }
     String failure = "cannot write the snapshot at index " + index;
     try {
       Snapshot snapshot = context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
-      List<SnapshotPart> parts = new ArrayList<>();
+      List<ServiceSnapshot> parts = new ArrayList<>();
       for (RaftServiceContext service : context.getServices()) {
-        parts.add(new SnapshotPart(service, replica, snapshot));
+        parts.add(new ServiceSnapshot(service, replica, snapshot));
       }
-      aside(() -> write(snapshot, parts), failure);
+      runOnWriterThread(() -> write(snapshot, parts), failure);
     } catch (RuntimeException e) {
-      throw halt.now(failure + ": " + e, e);
+      throw halt.halt(failure + ": " + e, e);
     }
   }
 
   /** Runs a slow task on the snapshot writer thread, and halts the member if the task fails. */
-  private void aside(Runnable task, String failure) {
-    hand(
+  private void runOnWriterThread(Runnable task, String failure) {
+    executeUnlessStopped(
         () -> {
           try {
             task.run();
-          } catch (Halt.HaltedError e) {
+          } catch (FatalErrorHandler.HaltedError e) {
             log.debug("Abandoning the snapshot because the Raft log has halted.", e);
           } catch (RuntimeException | Error e) {
-            Halt.HaltedError unused = halt.now(failure + ": " + e, e);
+            FatalErrorHandler.HaltedError unused = halt.halt(failure + ": " + e, e);
           }
         },
         writer);
   }
 
   /** Submits a task to an executor, and drops the task if the executor has been shut down. */
-  private static void hand(Runnable task, Executor to) {
+  private static void executeUnlessStopped(Runnable task, Executor to) {
     try {
       to.execute(task);
     } catch (RejectedExecutionException e) {
@@ -216,16 +223,16 @@ final class SnapshotTaker {
     }
   }
 
-  private void write(Snapshot snapshot, List<SnapshotPart> parts) {
+  private void write(Snapshot snapshot, List<ServiceSnapshot> parts) {
     long bytes;
     try (SnapshotWriter to = snapshot.openWriter()) {
       parts.forEach(part -> part.writeTo(to.buffer()));
       bytes = to.buffer().position();
     }
-    if (ended) {
+    if (stopped) {
       snapshot.delete();
     } else {
-      hand(() -> written(snapshot, bytes), context.getThreadContext());
+      executeUnlessStopped(() -> onSnapshotWritten(snapshot, bytes), context.getThreadContext());
     }
   }
 
@@ -233,85 +240,85 @@ final class SnapshotTaker {
    * Completes the pending requests without a new snapshot, because the current one already covers
    * the last applied index.
    */
-  private void nothingNew() {
+  private void onSnapshotUnnecessary() {
     writing = false;
-    release();
+    completeWaiters();
   }
 
-  private void written(Snapshot snapshot, long bytes) {
+  private void onSnapshotWritten(Snapshot snapshot, long bytes) {
     writing = false;
-    taken = new Taken(snapshot, bytes, System.nanoTime());
-    if (!waiting.isEmpty()) {
-      onTaken.run();
+    awaitingFinalization = new WrittenSnapshot(snapshot, bytes, System.nanoTime());
+    if (!currentWaiters.isEmpty()) {
+      onWritten.run();
     }
   }
 
-  private boolean ripe(Taken one) {
-    if (System.nanoTime() - one.at > RIPE_NANOS) {
+  private boolean isReadyToFinalize(WrittenSnapshot finished) {
+    if (System.nanoTime() - finished.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
       return true;
     }
-    if (context.getLastApplied() <= one.snapshot.index()) {
+    if (context.getLastApplied() <= finished.snapshot.index()) {
       return false;
     }
     if (context.getRole() != RaftServer.Role.LEADER) {
       return true;
     }
     for (RaftMemberContext member : context.getCluster().getActiveMemberStates()) {
-      if (member.getFailureCount() == 0 && member.getMatchIndex() <= one.snapshot.index()) {
+      if (member.getFailureCount() == 0 && member.getMatchIndex() <= finished.snapshot.index()) {
         return false;
       }
     }
     return true;
   }
 
-  private void complete(Taken one) {
+  private void finalizeSnapshot(WrittenSnapshot finished) {
     writing = true;
-    aside(
+    runOnWriterThread(
         () -> {
           // This call returns only when the snapshot is durable, so the log can safely be compacted
           // afterwards.
-          one.snapshot.complete();
-          ownIndex = one.snapshot.index();
-          hand(() -> compact(one), context.getThreadContext());
+          finished.snapshot.complete();
+          ownIndex = finished.snapshot.index();
+          executeUnlessStopped(() -> compact(finished), context.getThreadContext());
         },
-        "cannot save the snapshot at index " + one.snapshot.index());
+        "cannot save the snapshot at index " + finished.snapshot.index());
   }
 
-  private void compact(Taken one) {
+  private void compact(WrittenSnapshot finished) {
     try {
-      OpenReaders.compact(context, files.replaced(), one.snapshot.index());
+      ReaderSafeCompaction.compact(context, files.compactedSegments(), finished.snapshot.index());
     } catch (IOException e) {
-      throw halt.now(
-          "cannot compact the Raft log before index " + one.snapshot.index() + ": " + e, e);
+      throw halt.halt(
+          "cannot compact the Raft log before index " + finished.snapshot.index() + ": " + e, e);
     }
-    aside(
+    runOnWriterThread(
         () -> {
           try {
-            files.deleteReplaced();
+            files.deleteObsoleteFiles();
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
-          hand(() -> compacted(one), context.getThreadContext());
+          executeUnlessStopped(() -> onCompacted(finished), context.getThreadContext());
         },
-        "cannot delete the log segments before index " + one.snapshot.index());
+        "cannot delete the log segments before index " + finished.snapshot.index());
   }
 
-  private void compacted(Taken one) {
+  private void onCompacted(WrittenSnapshot finished) {
     writing = false;
-    lastBytes = one.bytes;
+    lastSnapshotBytes = finished.bytes;
     log.info(
         "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
-        one.bytes,
-        one.snapshot.index(),
+        finished.bytes,
+        finished.snapshot.index(),
         files.logBytes());
-    release();
+    completeWaiters();
   }
 
-  private void release() {
-    List<CompletableFuture<Void>> done = new ArrayList<>(waiting);
-    waiting.clear();
-    waiting.addAll(waitingForNext);
-    waitingForNext.clear();
+  private void completeWaiters() {
+    List<CompletableFuture<Void>> done = new ArrayList<>(currentWaiters);
+    currentWaiters.clear();
+    currentWaiters.addAll(nextWaiters);
+    nextWaiters.clear();
     done.forEach(future -> future.complete(null));
   }
 }

@@ -24,18 +24,18 @@ import org.slf4j.LoggerFactory;
 final class SyncedSnapshot extends Snapshot {
   private static final Logger log = LoggerFactory.getLogger(SyncedSnapshot.class);
 
-  private static final int INDEX_AT = 0;
-  private static final int TIME_AT = Long.BYTES;
-  private static final int VERSION_AT = 2 * Long.BYTES;
-  private static final int COMPLETE_AT = VERSION_AT + Integer.BYTES;
-  private static final int CONTENT_AT = SnapshotDescriptor.BYTES + Integer.BYTES;
+  private static final int INDEX_OFFSET = 0;
+  private static final int TIME_OFFSET = Long.BYTES;
+  private static final int VERSION_OFFSET = 2 * Long.BYTES;
+  private static final int COMPLETE_FLAG_OFFSET = VERSION_OFFSET + Integer.BYTES;
+  private static final int CONTENT_OFFSET = SnapshotDescriptor.BYTES + Integer.BYTES;
 
-  private final SyncedSnapshots all;
+  private final SyncedSnapshotStore snapshotStore;
   private final Path file;
-  private final Path growing;
-  private final Syncer.Disk names;
-  private final Halt halt;
-  private volatile boolean settled;
+  private final Path tempFile;
+  private final LogSyncer.Disk directorySync;
+  private final FatalErrorHandler halt;
+  private volatile boolean renamed;
 
   /**
    * @param file the final path of the snapshot
@@ -43,16 +43,16 @@ final class SyncedSnapshot extends Snapshot {
    */
   SyncedSnapshot(
       SnapshotDescriptor descriptor,
-      SyncedSnapshots all,
+      SyncedSnapshotStore snapshotStore,
       Path file,
       long number,
-      Syncer.Disk names,
-      Halt halt) {
-    super(descriptor, all);
-    this.all = all;
+      LogSyncer.Disk directorySync,
+      FatalErrorHandler halt) {
+    super(descriptor, snapshotStore);
+    this.snapshotStore = snapshotStore;
     this.file = file;
-    this.growing = SnapshotFiles.growing(file, number);
-    this.names = names;
+    this.tempFile = SnapshotFiles.tempPath(file, number);
+    this.directorySync = directorySync;
     this.halt = halt;
   }
 
@@ -60,11 +60,11 @@ final class SyncedSnapshot extends Snapshot {
   public SnapshotWriter openWriter() {
     checkWriter();
     try {
-      Buffer buffer = FileBuffer.allocate(growing.toFile(), SnapshotDescriptor.BYTES);
-      OwnFiles.closeOne(growing);
-      return openWriter(new Writer(buffer.position(CONTENT_AT).mark()), descriptor);
+      Buffer buffer = FileBuffer.allocate(tempFile.toFile(), SnapshotDescriptor.BYTES);
+      OwnFiles.closeOne(tempFile);
+      return openWriter(new Writer(buffer.position(CONTENT_OFFSET).mark()), descriptor);
     } catch (RuntimeException e) {
-      throw failed(e);
+      throw haltOnFailure(e);
     }
   }
 
@@ -80,11 +80,11 @@ final class SyncedSnapshot extends Snapshot {
     /** Atomix calls this method to store a snapshot chunk received from the leader. */
     @Override
     public SnapshotWriter write(byte[] bytes, int offset, int length) {
-      halt.check();
+      halt.throwIfHalted();
       try {
         return super.write(bytes, offset, length);
       } catch (RuntimeException e) {
-        throw failed(e);
+        throw haltOnFailure(e);
       }
     }
 
@@ -93,25 +93,25 @@ final class SyncedSnapshot extends Snapshot {
       try {
         super.close();
       } catch (RuntimeException e) {
-        throw failed(e);
+        throw haltOnFailure(e);
       }
     }
   }
 
-  private Halt.HaltedError failed(Exception cause) {
-    return halt.now("cannot save the snapshot at index " + index() + ": " + cause, cause);
+  private FatalErrorHandler.HaltedError haltOnFailure(Exception cause) {
+    return halt.halt("cannot save the snapshot at index " + index() + ": " + cause, cause);
   }
 
   /** Writes the header and syncs the file. Only the later rename marks the snapshot as complete. */
   @Override
   protected void closeWriter(SnapshotWriter writer) {
     Buffer buffer = writer.buffer();
-    int length = buffer.position() - CONTENT_AT;
+    int length = buffer.position() - CONTENT_OFFSET;
     buffer
-        .writeLong(INDEX_AT, index())
-        .writeLong(TIME_AT, timestamp().unixTimestamp())
-        .writeInt(VERSION_AT, SnapshotDescriptor.VERSION)
-        .writeBoolean(COMPLETE_AT, true)
+        .writeLong(INDEX_OFFSET, index())
+        .writeLong(TIME_OFFSET, timestamp().unixTimestamp())
+        .writeInt(VERSION_OFFSET, SnapshotDescriptor.VERSION)
+        .writeBoolean(COMPLETE_FLAG_OFFSET, true)
         .writeInt(SnapshotDescriptor.BYTES, length)
         .flush();
     super.closeWriter(writer);
@@ -119,19 +119,19 @@ final class SyncedSnapshot extends Snapshot {
 
   @Override
   public Snapshot complete() {
-    all.count(this);
+    snapshotStore.markComplete(this);
     return this;
   }
 
   /** Renames the temporary file to its final name, and syncs the directory. */
-  void settle() {
-    halt.check();
+  void renameToFinalName() {
+    halt.throwIfHalted();
     try {
-      Files.move(growing, file, StandardCopyOption.ATOMIC_MOVE);
-      settled = true;
-      names.sync();
+      Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
+      renamed = true;
+      directorySync.sync();
     } catch (IOException e) {
-      throw failed(e);
+      throw haltOnFailure(e);
     }
   }
 
@@ -141,7 +141,8 @@ final class SyncedSnapshot extends Snapshot {
         FileBuffer.allocate(file.toFile(), "r", SnapshotDescriptor.BYTES, Integer.MAX_VALUE);
     SnapshotDescriptor found = new SnapshotDescriptor(buffer);
     int length = buffer.position(SnapshotDescriptor.BYTES).readInt();
-    return openReader(new SnapshotReader(buffer.mark().limit(CONTENT_AT + length), this), found);
+    return openReader(
+        new SnapshotReader(buffer.mark().limit(CONTENT_OFFSET + length), this), found);
   }
 
   @Override
@@ -153,11 +154,11 @@ final class SyncedSnapshot extends Snapshot {
   @Override
   public void delete() {
     try {
-      Files.deleteIfExists(settled ? file : growing);
+      Files.deleteIfExists(renamed ? file : tempFile);
     } catch (IOException e) {
       log.warn(
           "Cannot delete the snapshot file {}. The next start deletes it.",
-          settled ? file : growing,
+          renamed ? file : tempFile,
           e);
     }
   }

@@ -10,11 +10,11 @@ import io.atomix.utils.serializer.Serializer;
 /**
  * Serialises Raft messages. Atomix does not register the leadership transfer request and response,
  * which makes every transfer fail, so this class adds them. Their type IDs are part of the protocol
- * between releases. Incoming messages are untrusted, see {@link MessageInput}.
+ * between releases. Incoming messages are untrusted, see {@link BoundedKryoInput}.
  */
 final class WireFormat implements Serializer {
   private static final int FIRST_OWN_ID = 1000;
-  private static final int TYPES = FIRST_OWN_ID + 2;
+  private static final int TYPE_ID_LIMIT = FIRST_OWN_ID + 2;
 
   private final Namespace types =
       Namespace.builder()
@@ -25,7 +25,8 @@ final class WireFormat implements Serializer {
           .build("ssyncd");
 
   private final KryoPool readers =
-      new KryoPool.Builder(() -> MessageInput.guard(types.create(), TYPES))
+      new KryoPool.Builder(
+              () -> BoundedKryoInput.installLengthChecks(types.create(), TYPE_ID_LIMIT))
           .softReferences()
           .build();
 
@@ -44,7 +45,7 @@ final class WireFormat implements Serializer {
   @SuppressWarnings("unchecked")
   public <T> T decode(byte[] bytes) {
     Kryo kryo = readers.borrow();
-    T message = (T) kryo.readClassAndObject(new MessageInput(bytes));
+    T message = (T) kryo.readClassAndObject(new BoundedKryoInput(bytes));
     // Return the Kryo instance to the pool only on success, because a failed read may leave partial
     // state in it.
     readers.release(kryo);

@@ -24,7 +24,7 @@ public final class DiskErrors {
   /**
    * The operating system's messages for path errors that have no dedicated Java exception class.
    */
-  private static final List<String> WRONG_PATH =
+  private static final List<String> WRONG_PATH_MESSAGES =
       List.of(
           "Is a directory",
           "Not a directory",
@@ -51,7 +51,7 @@ public final class DiskErrors {
     boolean fromSystemCall =
         error.getClass() == FileSystemException.class
             || (error.getClass() == IOException.class && isThrownByNativeCode(error));
-    return fromSystemCall && WRONG_PATH.stream().noneMatch(message::contains);
+    return fromSystemCall && WRONG_PATH_MESSAGES.stream().noneMatch(message::contains);
   }
 
   private static boolean isThrownByNativeCode(Throwable error) {

@@ -36,7 +36,7 @@ public final class Authority {
   /**
    * Certificates are backdated by one hour, so that members whose clocks are behind accept them.
    */
-  private static final String AN_HOUR_AGO = "-1H";
+  private static final String START_ONE_HOUR_AGO = "-1H";
 
   private static final String ALIAS = "ca";
   private static final String MEMBER = "member";
@@ -60,17 +60,17 @@ public final class Authority {
    * @throws IOException if a CA file already exists or the CA cannot be created
    */
   public static Authority create(Path directory, String cluster) throws IOException {
-    refuseExisting(directory.resolve(CERTIFICATE), directory.resolve(KEY));
-    Entry made =
-        inStore(
+    requireAbsent(directory.resolve(CERTIFICATE), directory.resolve(KEY));
+    CertificateAndKey generated =
+        generateInTempStore(
             ALIAS,
             null,
             "-alias",
             ALIAS,
             "-dname",
-            "CN=" + escaped("ssyncd CA of " + cluster),
+            "CN=" + escapeDistinguishedName("ssyncd CA of " + cluster),
             "-startdate",
-            AN_HOUR_AGO,
+            START_ONE_HOUR_AGO,
             "-validity",
             Integer.toString(DAYS),
             "-ext",
@@ -79,8 +79,8 @@ public final class Authority {
             "ku:critical=keyCertSign,cRLSign",
             "-ext",
             "san=uri:" + MemberName.authorityUri(cluster));
-    write(directory, CERTIFICATE, KEY, made);
-    return new Authority(cluster, made.certificate, made.key);
+    write(directory, CERTIFICATE, KEY, generated);
+    return new Authority(cluster, generated.certificate, generated.key);
   }
 
   /**
@@ -92,15 +92,17 @@ public final class Authority {
     Path file = directory.resolve(CERTIFICATE);
     Path keyFile = directory.resolve(KEY);
     try {
-      X509Certificate certificate = Pem.certificates(TlsFiles.read(file)).get(0);
-      List<String> names = MemberName.uris(certificate);
+      X509Certificate certificate = Pem.parseCertificates(TlsFiles.read(file)).get(0);
+      List<String> names = MemberName.ssyncdUris(certificate);
       if (names.size() != 1 || certificate.getBasicConstraints() < 0) {
         throw new CertificateException(
             "the certificate is not a CA that `ssyncd tls init` created");
       }
       String cluster = names.get(0).substring(MemberName.authorityUri("").length());
       return new Authority(
-          cluster, certificate, Pem.privateKey(TlsFiles.read(keyFile), certificate.getPublicKey()));
+          cluster,
+          certificate,
+          Pem.parsePrivateKey(TlsFiles.read(keyFile), certificate.getPublicKey()));
     } catch (CertificateException e) {
       throw new IOException(file + ": " + e.getMessage(), e);
     } catch (GeneralSecurityException e) {
@@ -128,7 +130,7 @@ public final class Authority {
    * @throws IOException if a file already exists or the certificate cannot be created
    */
   public void issue(String member, int days, Path directory) throws IOException {
-    issue(member, days, AN_HOUR_AGO, directory);
+    issue(member, days, START_ONE_HOUR_AGO, directory);
   }
 
   /**
@@ -139,18 +141,18 @@ public final class Authority {
   void issue(String member, int days, String start, Path directory) throws IOException {
     String name = member + ".crt";
     String keyName = member + ".key";
-    refuseExisting(directory.resolve(name), directory.resolve(keyName));
-    long most = ChronoUnit.DAYS.between(Instant.now(), certificate.getNotAfter().toInstant());
-    if (days < 1 || days > most) {
+    requireAbsent(directory.resolve(name), directory.resolve(keyName));
+    long maxDays = ChronoUnit.DAYS.between(Instant.now(), certificate.getNotAfter().toInstant());
+    if (days < 1 || days > maxDays) {
       throw new IOException(
           "Cannot issue a certificate for "
               + days
               + " days. This CA can issue certificates for 1 to "
-              + most
+              + maxDays
               + " days.");
     }
-    Entry made =
-        inStore(
+    CertificateAndKey generated =
+        generateInTempStore(
             MEMBER,
             this,
             "-alias",
@@ -158,7 +160,7 @@ public final class Authority {
             "-signer",
             ALIAS,
             "-dname",
-            "CN=" + escaped(member) + ",O=" + escaped(cluster),
+            "CN=" + escapeDistinguishedName(member) + ",O=" + escapeDistinguishedName(cluster),
             "-startdate",
             start,
             "-validity",
@@ -171,16 +173,16 @@ public final class Authority {
             "eku=serverAuth,clientAuth",
             "-ext",
             "san=uri:" + new MemberName(cluster, member).uri());
-    write(directory, name, keyName, made);
+    write(directory, name, keyName, generated);
   }
 
-  private record Entry(X509Certificate certificate, PrivateKey key) {}
+  private record CertificateAndKey(X509Certificate certificate, PrivateKey key) {}
 
   /**
    * Runs keytool to generate a key and certificate in a temporary key store, which is deleted
    * afterwards.
    */
-  private static Entry inStore(
+  private static CertificateAndKey generateInTempStore(
       String alias, @org.jspecify.annotations.Nullable Authority signer, String... arguments)
       throws IOException {
     Path directory = Files.createTempDirectory("ssyncd-tls");
@@ -197,9 +199,9 @@ public final class Authority {
           store.store(out, password);
         }
       }
-      new Keytool(file, password).generate(arguments);
+      new Keytool(file, password).generateKeyPair(arguments);
       KeyStore store = KeyStore.getInstance(file.toFile(), password);
-      return new Entry(
+      return new CertificateAndKey(
           (X509Certificate) store.getCertificate(alias),
           (PrivateKey) store.getKey(alias, password));
     } catch (GeneralSecurityException e) {
@@ -218,20 +220,22 @@ public final class Authority {
     Files.delete(directory);
   }
 
-  private static void write(Path directory, String name, String keyName, Entry made)
-      throws IOException {
+  private static void write(
+      Path directory, String name, String keyName, CertificateAndKey generated) throws IOException {
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
     create(
-        directory.resolve(keyName), PRIVATE_MODE, Pem.text("PRIVATE KEY", made.key.getEncoded()));
+        directory.resolve(keyName),
+        PRIVATE_MODE,
+        Pem.encode("PRIVATE KEY", generated.key.getEncoded()));
     try {
       create(
           directory.resolve(name),
           PUBLIC_MODE,
-          Pem.text("CERTIFICATE", made.certificate.getEncoded()));
+          Pem.encode("CERTIFICATE", generated.certificate.getEncoded()));
     } catch (CertificateException e) {
       throw new IOException("Cannot encode the new certificate.", e);
     }
@@ -247,21 +251,21 @@ public final class Authority {
       channel.write(
           java.nio.ByteBuffer.wrap(text.getBytes(java.nio.charset.StandardCharsets.US_ASCII)));
     } catch (FileAlreadyExistsException e) {
-      throw exists(file);
+      throw alreadyExistsException(file);
     }
     // Set the mode explicitly, because the umask may have removed permissions at creation.
     Files.setPosixFilePermissions(file, permissions);
   }
 
-  private static void refuseExisting(Path... files) throws IOException {
+  private static void requireAbsent(Path... files) throws IOException {
     for (Path file : files) {
       if (Files.exists(file)) {
-        throw exists(file);
+        throw alreadyExistsException(file);
       }
     }
   }
 
-  private static IOException exists(Path file) {
+  private static IOException alreadyExistsException(Path file) {
     return new FileAlreadyExistsException(
         file + " already exists and was not overwritten. Choose another directory.");
   }
@@ -270,7 +274,7 @@ public final class Authority {
    * Escapes the characters that are special in an X.500 distinguished name, because callers may
    * pass unvalidated names.
    */
-  private static String escaped(String text) {
+  private static String escapeDistinguishedName(String text) {
     return text.replaceAll("[,+\"\\\\<>;=]", "\\\\$0");
   }
 }

@@ -48,16 +48,17 @@ public record Credentials(
    * @throws CredentialsException if a file is unusable
    */
   public static Credentials load(TlsFiles files, MemberName name) throws CredentialsException {
-    List<X509Certificate> chain = certificates(Part.CERTIFICATE, files.certificate());
-    List<X509Certificate> authorities = certificates(Part.CA, files.ca());
-    PrivateKey key = key(files, chain.get(0).getPublicKey());
+    List<X509Certificate> chain = readCertificates(Part.CERTIFICATE, files.certificate());
+    List<X509Certificate> authorities = readCertificates(Part.CA, files.ca());
+    PrivateKey key = readPrivateKey(files, chain.get(0).getPublicKey());
     for (X509Certificate each : authorities) {
       if (each.getBasicConstraints() < 0) {
-        throw problem(Part.CA, files.ca(), MemberName.describe(each) + " is not a CA certificate");
+        throw credentialsException(
+            Part.CA, files.ca(), MemberName.describe(each) + " is not a CA certificate");
       }
     }
     MemberTrust trust = new MemberTrust(authorities, files.ca());
-    checkOwn(files.certificate(), chain, trust, name);
+    validateOwnCertificate(files.certificate(), chain, trust, name);
     return new Credentials(chain, key, trust);
   }
 
@@ -81,32 +82,33 @@ public record Credentials(
     return unread;
   }
 
-  private static List<X509Certificate> certificates(Part part, Path file)
+  private static List<X509Certificate> readCertificates(Part part, Path file)
       throws CredentialsException {
     try {
-      return Pem.certificates(read(part, file));
+      return Pem.parseCertificates(read(part, file));
     } catch (CertificateException e) {
-      throw problem(part, file, e.getMessage());
+      throw credentialsException(part, file, e.getMessage());
     }
   }
 
-  private static PrivateKey key(TlsFiles files, PublicKey publicKey) throws CredentialsException {
+  private static PrivateKey readPrivateKey(TlsFiles files, PublicKey publicKey)
+      throws CredentialsException {
     try {
-      PrivateKey key = Pem.privateKey(read(Part.KEY, files.key()), publicKey);
-      if (!belong(key, publicKey)) {
-        throw problem(
+      PrivateKey key = Pem.parsePrivateKey(read(Part.KEY, files.key()), publicKey);
+      if (!isKeyPair(key, publicKey)) {
+        throw credentialsException(
             Part.KEY,
             files.key(),
             "the key does not match the certificate in " + files.certificate());
       }
       return key;
     } catch (GeneralSecurityException e) {
-      throw problem(Part.KEY, files.key(), e.getMessage());
+      throw credentialsException(Part.KEY, files.key(), e.getMessage());
     }
   }
 
   /** Returns whether the private key matches the public key, by signing and verifying test data. */
-  private static boolean belong(PrivateKey key, PublicKey publicKey)
+  private static boolean isKeyPair(PrivateKey key, PublicKey publicKey)
       throws GeneralSecurityException {
     String algorithm =
         switch (key.getAlgorithm()) {
@@ -114,34 +116,34 @@ public record Credentials(
           case "RSA" -> "SHA256withRSA";
           default -> key.getAlgorithm();
         };
-    byte[] something = {1, 2, 3};
+    byte[] testData = {1, 2, 3};
     Signature signature = Signature.getInstance(algorithm);
     signature.initSign(key);
-    signature.update(something);
+    signature.update(testData);
     byte[] signed = signature.sign();
     signature.initVerify(publicKey);
-    signature.update(something);
+    signature.update(testData);
     return signature.verify(signed);
   }
 
   /** Validates this member's own certificate with the same checks that its peers will apply. */
-  private static void checkOwn(
+  private static void validateOwnCertificate(
       Path file, List<X509Certificate> chain, MemberTrust trust, MemberName name)
       throws CredentialsException {
-    X509Certificate[] shown = chain.toArray(X509Certificate[]::new);
+    X509Certificate[] presented = chain.toArray(X509Certificate[]::new);
     try {
-      MemberName named = MemberName.of(shown[0]);
+      MemberName named = MemberName.of(presented[0]);
       if (!named.equals(name)) {
-        throw problem(Part.CERTIFICATE, file, mismatch(named, name));
+        throw credentialsException(Part.CERTIFICATE, file, describeNameMismatch(named, name));
       }
-      trust.checkServerTrusted(shown, ANY_KEY_EXCHANGE);
-      trust.checkClientTrusted(shown, ANY_KEY_EXCHANGE);
+      trust.checkServerTrusted(presented, ANY_KEY_EXCHANGE);
+      trust.checkClientTrusted(presented, ANY_KEY_EXCHANGE);
     } catch (CertificateException e) {
-      throw problem(Part.CERTIFICATE, file, e.getMessage());
+      throw credentialsException(Part.CERTIFICATE, file, e.getMessage());
     }
   }
 
-  private static String mismatch(MemberName certified, MemberName own) {
+  private static String describeNameMismatch(MemberName certified, MemberName own) {
     if (certified.cluster().equals(own.cluster())) {
       return "the certificate is for %s, but this member is %s; install this member's own certificate"
           .formatted(certified, own);
@@ -154,17 +156,19 @@ public record Credentials(
     try {
       return TlsFiles.read(file);
     } catch (NoSuchFileException e) {
-      throw problem(part, file, "the file does not exist");
+      throw credentialsException(part, file, "the file does not exist");
     } catch (java.nio.file.AccessDeniedException e) {
-      throw problem(part, file, "the user that runs ssyncd has no permission to read the file");
+      throw credentialsException(
+          part, file, "the user that runs ssyncd has no permission to read the file");
     } catch (IOException e) {
-      CredentialsException unreadable = problem(part, file, String.valueOf(e.getMessage()));
+      CredentialsException unreadable =
+          credentialsException(part, file, String.valueOf(e.getMessage()));
       unreadable.initCause(e);
       throw unreadable;
     }
   }
 
-  private static CredentialsException problem(
+  private static CredentialsException credentialsException(
       Part part, Path file, @org.jspecify.annotations.Nullable String what) {
     return new CredentialsException(part, file + ": " + what);
   }

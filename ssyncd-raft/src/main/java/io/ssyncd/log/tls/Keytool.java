@@ -12,13 +12,13 @@ import java.util.List;
 
 /** Runs the Java runtime's {@code keytool} program as a child process. */
 final class Keytool {
-  private static final long PATIENCE_SECONDS = 60;
+  private static final long TIMEOUT_SECONDS = 60;
 
   /**
    * The key store password is passed in this environment variable, because other users can see
    * command-line arguments.
    */
-  private static final String VARIABLE = "SSYNCD_STORE_PASSWORD";
+  private static final String PASSWORD_ENV_VARIABLE = "SSYNCD_STORE_PASSWORD";
 
   private final Path store;
   private final String password;
@@ -37,7 +37,7 @@ final class Keytool {
    * @param arguments additional keytool arguments, such as the subject, signer and validity
    * @throws IOException if keytool is missing or fails; the message includes its output
    */
-  void generate(String... arguments) throws IOException {
+  void generateKeyPair(String... arguments) throws IOException {
     Path program = Path.of(System.getProperty("java.home"), "bin", "keytool");
     if (!Files.isExecutable(program)) {
       throw new IOException(
@@ -50,7 +50,7 @@ final class Keytool {
     command.addAll(
         List.of("-J-Duser.language=en", "-J-XX:TieredStopAtLevel=1", "-genkeypair", "-noprompt"));
     command.addAll(List.of("-storetype", "PKCS12", "-keystore", store.toString()));
-    command.addAll(List.of("-storepass:env", VARIABLE));
+    command.addAll(List.of("-storepass:env", PASSWORD_ENV_VARIABLE));
     command.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1"));
     command.addAll(List.of("-sigalg", "SHA256withECDSA"));
     command.addAll(List.of(arguments));
@@ -58,21 +58,21 @@ final class Keytool {
   }
 
   private void run(List<String> command) throws IOException {
-    Path said = Files.createTempFile(store.getParent(), "keytool", ".out");
+    Path outputFile = Files.createTempFile(store.getParent(), "keytool", ".out");
     try (ChildProcess child =
         new ProcessLauncher(command)
             .mergeErrorsIntoOutput()
-            .outputTo(said)
-            .variable(VARIABLE, password)
+            .outputTo(outputFile)
+            .variable(PASSWORD_ENV_VARIABLE, password)
             .editEnvironment(environment -> environment.remove("JDK_JAVA_OPTIONS"))
             .start()) {
       child.process().getOutputStream().close();
-      if (!child.awaitExit(Duration.ofSeconds(PATIENCE_SECONDS))) {
-        throw new IOException("keytool did not finish within " + PATIENCE_SECONDS + " s.");
+      if (!child.awaitExit(Duration.ofSeconds(TIMEOUT_SECONDS))) {
+        throw new IOException("keytool did not finish within " + TIMEOUT_SECONDS + " s.");
       }
       if (child.process().exitValue() != 0) {
         throw new IOException(
-            "keytool failed: " + Files.readString(said, StandardCharsets.UTF_8).strip());
+            "keytool failed: " + Files.readString(outputFile, StandardCharsets.UTF_8).strip());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

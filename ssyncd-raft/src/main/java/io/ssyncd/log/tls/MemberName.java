@@ -19,7 +19,7 @@ public record MemberName(String cluster, String member) {
   private static final String SCHEME = "ssyncd://";
 
   /** The type code of a URI in a subject alternative name (RFC 5280, section 4.2.1.6). */
-  private static final int URI = 6;
+  private static final int SAN_TYPE_URI = 6;
 
   /** Returns the identity as the URI that appears in the certificate. */
   public String uri() {
@@ -38,7 +38,7 @@ public record MemberName(String cluster, String member) {
    */
   public static MemberName of(X509Certificate certificate) throws CertificateException {
     List<MemberName> names = new ArrayList<>();
-    for (String uri : uris(certificate)) {
+    for (String uri : ssyncdUris(certificate)) {
       int slash = uri.indexOf('/', SCHEME.length());
       if (slash > SCHEME.length() && slash < uri.length() - 1) {
         names.add(new MemberName(uri.substring(SCHEME.length(), slash), uri.substring(slash + 1)));
@@ -76,12 +76,12 @@ public record MemberName(String cluster, String member) {
    * Returns all {@code ssyncd://} URIs among the certificate's subject alternative names, including
    * CA URIs.
    */
-  static List<String> uris(X509Certificate certificate) throws CertificateParsingException {
+  static List<String> ssyncdUris(X509Certificate certificate) throws CertificateParsingException {
     Collection<List<?>> names = certificate.getSubjectAlternativeNames();
     return names == null
         ? List.of()
         : names.stream()
-            .filter(name -> Integer.valueOf(URI).equals(name.get(0)))
+            .filter(name -> Integer.valueOf(SAN_TYPE_URI).equals(name.get(0)))
             .map(name -> String.valueOf(name.get(1)))
             .filter(uri -> uri.startsWith(SCHEME))
             .toList();

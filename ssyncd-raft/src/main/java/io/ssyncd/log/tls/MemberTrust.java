@@ -24,13 +24,13 @@ import javax.net.ssl.X509ExtendedTrustManager;
  */
 final class MemberTrust extends X509ExtendedTrustManager {
   private final X509ExtendedTrustManager pkix;
-  private final Path ca;
+  private final Path caFile;
 
   /**
-   * @param ca the file from which the CA certificates were read, for error messages
+   * @param caFile the file from which the CA certificates were read, for error messages
    */
-  MemberTrust(List<X509Certificate> authorities, Path ca) {
-    this.ca = ca;
+  MemberTrust(List<X509Certificate> authorities, Path caFile) {
+    this.caFile = caFile;
     try {
       KeyStore anchors = KeyStore.getInstance("PKCS12");
       anchors.load(null, null);
@@ -39,13 +39,13 @@ final class MemberTrust extends X509ExtendedTrustManager {
       }
       TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
       factory.init(anchors);
-      pkix = extended(factory.getTrustManagers());
+      pkix = findExtendedTrustManager(factory.getTrustManagers());
     } catch (GeneralSecurityException | java.io.IOException e) {
       throw new IllegalStateException("this Java runtime does not support PKCS12 or PKIX", e);
     }
   }
 
-  private static X509ExtendedTrustManager extended(TrustManager[] all) {
+  private static X509ExtendedTrustManager findExtendedTrustManager(TrustManager[] all) {
     for (TrustManager each : all) {
       if (each instanceof X509ExtendedTrustManager found) {
         return found;
@@ -63,11 +63,11 @@ final class MemberTrust extends X509ExtendedTrustManager {
       pkixCheck.run();
     } catch (CertificateException e) {
       throw new CertificateException(
-          "the certificate of " + MemberName.describe(chain[0]) + " " + wrong(e), e);
+          "the certificate of " + MemberName.describe(chain[0]) + " " + describeProblem(e), e);
     }
   }
 
-  private String wrong(CertificateException problem) {
+  private String describeProblem(CertificateException problem) {
     for (Throwable cause = problem; cause != null; cause = cause.getCause()) {
       if (cause instanceof CertificateExpiredException) {
         return "has expired: " + cause.getMessage();
@@ -75,9 +75,9 @@ final class MemberTrust extends X509ExtendedTrustManager {
       if (cause instanceof CertificateNotYetValidException) {
         return "is not valid yet, or a host's clock is wrong: " + cause.getMessage();
       }
-      if (cause instanceof CertPathBuilderException || isForeign(cause)) {
+      if (cause instanceof CertPathBuilderException || isUntrustedIssuer(cause)) {
         return "was signed by another CA than the one in "
-            + ca
+            + caFile
             + "; run `ssyncd tls init` only once, and give all members the same ca.crt";
       }
     }
@@ -88,7 +88,7 @@ final class MemberTrust extends X509ExtendedTrustManager {
    * Returns whether the certificate was signed by an untrusted CA, including one with a trusted
    * CA's name but a different key.
    */
-  private static boolean isForeign(Throwable cause) {
+  private static boolean isUntrustedIssuer(Throwable cause) {
     return cause instanceof CertPathValidatorException invalid
         && (invalid.getReason() == PKIXReason.NO_TRUST_ANCHOR
             || invalid.getReason() == BasicReason.INVALID_SIGNATURE);

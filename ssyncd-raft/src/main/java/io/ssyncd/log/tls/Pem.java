@@ -33,14 +33,14 @@ final class Pem {
   private Pem() {}
 
   /** Parses all certificates in a PEM file, in file order. */
-  static List<X509Certificate> certificates(byte[] file) throws CertificateException {
+  static List<X509Certificate> parseCertificates(byte[] file) throws CertificateException {
     CertificateFactory x509 = CertificateFactory.getInstance("X.509");
     List<X509Certificate> all = new ArrayList<>();
     Matcher blocks = CERTIFICATE.matcher(new String(file, StandardCharsets.ISO_8859_1));
     while (blocks.find()) {
       Certificate one;
       try {
-        one = x509.generateCertificate(new ByteArrayInputStream(bytes(blocks.group(1))));
+        one = x509.generateCertificate(new ByteArrayInputStream(decodeBase64(blocks.group(1))));
       } catch (CertificateException | IllegalArgumentException e) {
         throw new CertificateException(
             "certificate " + (all.size() + 1) + " cannot be read: " + e.getMessage(), e);
@@ -56,16 +56,17 @@ final class Pem {
   /**
    * Parses the private key in a PEM file.
    *
-   * @param of the matching certificate's public key, which determines the algorithm
+   * @param publicKey the matching certificate's public key, which determines the algorithm
    */
-  static PrivateKey privateKey(byte[] file, PublicKey of) throws GeneralSecurityException {
+  static PrivateKey parsePrivateKey(byte[] file, PublicKey publicKey)
+      throws GeneralSecurityException {
     Matcher block = KEY.matcher(new String(file, StandardCharsets.ISO_8859_1));
     if (!block.find()) {
       throw new InvalidKeySpecException("the file contains no PEM private key");
     }
     byte[] bytes;
     try {
-      bytes = bytes(block.group(2));
+      bytes = decodeBase64(block.group(2));
     } catch (IllegalArgumentException e) {
       // Do not chain the cause, because its message quotes part of the private key.
       throw new InvalidKeySpecException("the private key is not valid base64");
@@ -73,7 +74,7 @@ final class Pem {
     byte[] pkcs8 =
         switch (block.group(1).strip()) {
           case "" -> bytes;
-          case "RSA", "EC" -> wrapped(bytes, of);
+          case "RSA", "EC" -> wrapInPkcs8(bytes, publicKey);
           default ->
               throw new InvalidKeySpecException(
                   "the key type "
@@ -82,11 +83,12 @@ final class Pem {
                       + " `openssl pkcs8 -topk8 -nocrypt`");
         };
     try {
-      return KeyFactory.getInstance(of.getAlgorithm())
+      return KeyFactory.getInstance(publicKey.getAlgorithm())
           .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
     } catch (InvalidKeySpecException e) {
       throw new InvalidKeySpecException(
-          "the key does not match the certificate, which needs a key of type " + of.getAlgorithm(),
+          "the key does not match the certificate, which needs a key of type "
+              + publicKey.getAlgorithm(),
           e);
     }
   }
@@ -95,9 +97,10 @@ final class Pem {
    * Wraps a PKCS#1 or SEC 1 private key in a PKCS#8 structure (RFC 5208). The algorithm identifier
    * is copied from the start of the encoded public key.
    */
-  private static byte[] wrapped(byte[] key, PublicKey of) throws InvalidKeySpecException {
-    byte[] encoded = of.getEncoded();
-    int outer = 1 + lengthBytes(encoded, 1);
+  private static byte[] wrapInPkcs8(byte[] key, PublicKey publicKey)
+      throws InvalidKeySpecException {
+    byte[] encoded = publicKey.getEncoded();
+    int outer = 1 + derLengthFieldSize(encoded, 1);
     int length = encoded[outer + 1];
     if (encoded[outer] != 0x30 || length < 0) {
       throw new InvalidKeySpecException("the certificate's public key has an unsupported format");
@@ -105,15 +108,15 @@ final class Pem {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     body.writeBytes(new byte[] {2, 1, 0});
     body.write(encoded, outer, 2 + length);
-    body.writeBytes(tagged(4, key));
-    return tagged(0x30, body.toByteArray());
+    body.writeBytes(encodeDerElement(4, key));
+    return encodeDerElement(0x30, body.toByteArray());
   }
 
-  private static int lengthBytes(byte[] der, int at) {
+  private static int derLengthFieldSize(byte[] der, int at) {
     return der[at] >= 0 ? 1 : 1 + (der[at] & 0x7f);
   }
 
-  private static byte[] tagged(int tag, byte[] content) {
+  private static byte[] encodeDerElement(int tag, byte[] content) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     out.write(tag);
     if (content.length < 0x80) {
@@ -127,13 +130,13 @@ final class Pem {
     return out.toByteArray();
   }
 
-  /** Encodes DER bytes as a PEM block. {@code what} is CERTIFICATE or PRIVATE KEY. */
-  static String text(String what, byte[] der) {
+  /** Encodes DER bytes as a PEM block. {@code label} is CERTIFICATE or PRIVATE KEY. */
+  static String encode(String label, byte[] der) {
     String base64 = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
-    return "-----BEGIN " + what + "-----\n" + base64 + "\n-----END " + what + "-----\n";
+    return "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
   }
 
-  private static byte[] bytes(String base64) {
+  private static byte[] decodeBase64(String base64) {
     return Base64.getMimeDecoder().decode(base64);
   }
 }

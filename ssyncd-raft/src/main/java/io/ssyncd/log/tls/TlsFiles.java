@@ -82,8 +82,8 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
       if (bytes.length > MAX_BYTES) {
         throw new IOException("the file is larger than " + MAX_BYTES + " bytes");
       }
-      int mark = bytes.length < 2 ? 0 : (bytes[0] & 0xff) << 8 | bytes[1] & 0xff;
-      return mark == 0xfeff || mark == 0xfffe
+      int byteOrderMark = bytes.length < 2 ? 0 : (bytes[0] & 0xff) << 8 | bytes[1] & 0xff;
+      return byteOrderMark == 0xfeff || byteOrderMark == 0xfffe
           ? new String(bytes, StandardCharsets.UTF_16).getBytes(StandardCharsets.US_ASCII)
           : bytes;
     }

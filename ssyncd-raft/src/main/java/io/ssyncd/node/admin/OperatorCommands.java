@@ -17,12 +17,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class OperatorCommands {
   private final NodeConfig config;
-  private final KnownFarms farms;
-  private final Commands commands;
-  private final LocalClears clears;
+  private final FarmNameValidator farms;
+  private final OperatorCommandExecutor commands;
+  private final LocalClearApplier clears;
 
   public OperatorCommands(
-      NodeConfig config, KnownFarms farms, Commands commands, LocalClears clears) {
+      NodeConfig config,
+      FarmNameValidator farms,
+      OperatorCommandExecutor commands,
+      LocalClearApplier clears) {
     this.config = config;
     this.farms = farms;
     this.commands = commands;
@@ -41,6 +44,7 @@ public final class OperatorCommands {
           new LogUnavailableException(
               "This member has not caught up with the cluster since it started. Retry shortly."));
     }
-    return execute(new Entry.Operation.Clear(kind, scope)).thenCompose(applied -> clears.latest());
+    return execute(new Entry.Operation.Clear(kind, scope))
+        .thenCompose(applied -> clears.latestResult());
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Implements operator requests: writes, commands, clears, purges, snapshots and imports. Internal
- * API. Start with {@link Commands}.
+ * API. Start with {@link OperatorCommandExecutor}.
  *
  * <p>A snapshot restore does not start or stop the replication of any farm. After the END entry,
  * the leader acts as if newly elected: it writes the restored state to Pound and the kernel before

@@ -52,13 +52,13 @@ public final class DataDirectory implements AutoCloseable {
   private final FileChannel channel;
   private final FileLock lock;
   private final @Nullable Object lockKey;
-  private volatile @Nullable Warning gone;
+  private volatile @Nullable Warning goneWarning;
 
   private DataDirectory(Path directory, FileChannel channel, FileLock lock) {
     this.directory = directory;
     this.channel = channel;
     this.lock = lock;
-    this.lockKey = key(directory.resolve("lock"));
+    this.lockKey = fileKey(directory.resolve("lock"));
   }
 
   /**
@@ -73,7 +73,7 @@ public final class DataDirectory implements AutoCloseable {
     prepare(directory);
     DataDirectory opened = lock(directory);
     try {
-      opened.identify(cluster, member, renamed);
+      opened.verifyIdentity(cluster, member, renamed);
       OwnFiles.closeOne(directory.resolve("log"));
       OwnFiles.closeOne(directory.resolve("pound"));
       OwnFiles.close(directory);
@@ -120,7 +120,7 @@ public final class DataDirectory implements AutoCloseable {
               file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
       FileLock lock = tryLock(channel);
       if (lock == null) {
-        String pid = pid(channel);
+        String pid = readPid(channel);
         channel.close();
         throw new LogRefusedException(
             "The data directory "
@@ -135,7 +135,7 @@ public final class DataDirectory implements AutoCloseable {
       channel.write(ByteBuffer.wrap(pid), 0);
       return new DataDirectory(directory, channel, lock);
     } catch (IOException e) {
-      quietly(channel);
+      closeQuietly(channel);
       throw new LogRefusedException(
           "The data directory " + directory + " cannot be locked: " + e, e);
     }
@@ -149,14 +149,14 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  private static @Nullable String pid(FileChannel channel) throws IOException {
+  private static @Nullable String readPid(FileChannel channel) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(20);
     int unused = channel.read(bytes, 0);
     String text = StandardCharsets.US_ASCII.decode(bytes.flip()).toString().strip();
     return text.matches("\\d+") ? text : null;
   }
 
-  private void identify(String cluster, String member, boolean renamed)
+  private void verifyIdentity(String cluster, String member, boolean renamed)
       throws IOException, LogRefusedException {
     Identity wanted = new Identity(cluster, member);
     Identity found = Identity.read(directory).orElse(null);
@@ -179,7 +179,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** Returns the file's identity (device and inode), or null if the file does not exist. */
-  private static @Nullable Object key(Path file) {
+  private static @Nullable Object fileKey(Path file) {
     try {
       return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     } catch (IOException e) {
@@ -188,25 +188,25 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Returns a warning if the last {@link #keepCurrent} found the directory removed or replaced, or
-   * null. The Raft log keeps writing to its open files in that case, but the data is lost at the
+   * Returns a warning if the last {@link #saveFreshness} found the directory removed or replaced,
+   * or null. The Raft log keeps writing to its open files in that case, but the data is lost at the
    * next start.
    */
   public @Nullable Warning warning() {
-    return gone;
+    return goneWarning;
   }
 
-  private void look() {
-    if (Objects.equals(key(directory.resolve("lock")), lockKey)) {
-      gone = null;
-    } else if (gone == null) {
+  private void checkStillExists() {
+    if (Objects.equals(fileKey(directory.resolve("lock")), lockKey)) {
+      goneWarning = null;
+    } else if (goneWarning == null) {
       Warning warning =
           WarningCatalogue.DATA_DIRECTORY_GONE.with(
               "The data directory "
                   + directory
                   + " was removed or replaced, so this member's changes are no longer saved to"
                   + " disk. Restart the daemon while a majority of the other members is in sync.");
-      gone = warning;
+      goneWarning = warning;
       log.error("{}", warning.text());
     }
   }
@@ -217,8 +217,8 @@ public final class DataDirectory implements AutoCloseable {
    * @param atMs the time in Unix milliseconds
    * @param index the applied log index at that time
    */
-  void keepCurrent(long atMs, long index) {
-    look();
+  void saveFreshness(long atMs, long index) {
+    checkStillExists();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");
     try {
@@ -234,7 +234,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** Returns the saved time, in Unix milliseconds, at which this member was last up to date. */
-  OptionalLong currentAtMs() {
+  OptionalLong readUpToDateAtMs() {
     try {
       return OptionalLong.of(Files.getLastModifiedTime(directory.resolve("current")).toMillis());
     } catch (IOException e) {
@@ -245,7 +245,7 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Returns the applied log index at which this member was last up to date, or 0 if none was saved.
    */
-  long currentIndex() {
+  long readUpToDateIndex() {
     Path file = directory.resolve("current");
     try {
       String text = Files.size(file) > MAX_INDEX_BYTES ? "" : Files.readString(file).strip();
@@ -269,10 +269,10 @@ public final class DataDirectory implements AutoCloseable {
     } catch (IOException e) {
       log.warn("The lock on the data directory {} could not be released.", directory, e);
     }
-    quietly(channel);
+    closeQuietly(channel);
   }
 
-  private static void quietly(@Nullable FileChannel channel) {
+  private static void closeQuietly(@Nullable FileChannel channel) {
     if (channel != null) {
       try {
         channel.close();

@@ -14,11 +14,11 @@ import java.util.UUID;
  */
 public final class LeaderTerm implements WriteOrder.Fence {
   private final long term;
-  private final UUID request = UUID.randomUUID();
+  private final UUID openRequestId = UUID.randomUUID();
   private final long electedNanos = System.nanoTime();
   private volatile long epoch;
-  private volatile long leaseUntil;
-  private volatile boolean over;
+  private volatile long leaseExpiryNanos;
+  private volatile boolean ended;
 
   /**
    * Creates the state for a newly won Raft term, with a lease that expires at the given {@link
@@ -26,7 +26,7 @@ public final class LeaderTerm implements WriteOrder.Fence {
    */
   public LeaderTerm(long term, long leaseUntilNanos) {
     this.term = term;
-    this.leaseUntil = leaseUntilNanos;
+    this.leaseExpiryNanos = leaseUntilNanos;
   }
 
   public long term() {
@@ -34,8 +34,8 @@ public final class LeaderTerm implements WriteOrder.Fence {
   }
 
   /** Returns the request ID of the OPEN entry, the first log entry that this leader proposes. */
-  public UUID request() {
-    return request;
+  public UUID openRequestId() {
+    return openRequestId;
   }
 
   public long electedNanos() {
@@ -50,31 +50,31 @@ public final class LeaderTerm implements WriteOrder.Fence {
     return epoch;
   }
 
-  public void opened(long index) {
+  public void setEpoch(long index) {
     epoch = index;
   }
 
-  public void renew(long untilNanos) {
-    leaseUntil = untilNanos;
+  public void renewLease(long untilNanos) {
+    leaseExpiryNanos = untilNanos;
   }
 
   /** Marks this leadership as ended, which aborts all writes that it fences. */
   public void end() {
-    over = true;
+    ended = true;
   }
 
   public boolean isOver() {
-    return over;
+    return ended;
   }
 
   @Override
   public boolean holds() {
-    return !over && System.nanoTime() - leaseUntil < 0;
+    return !ended && System.nanoTime() - leaseExpiryNanos < 0;
   }
 
   @Override
   public String why() {
-    return over ? "this member lost leadership" : "this leader has lost contact with a quorum";
+    return ended ? "this member lost leadership" : "this leader has lost contact with a quorum";
   }
 
   @Override

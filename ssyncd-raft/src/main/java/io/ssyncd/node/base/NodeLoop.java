@@ -32,7 +32,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
   @Override
   public void execute(Runnable task) {
     try {
-      executor.execute(() -> guarded(task));
+      executor.execute(() -> runAndLogFailure(task));
     } catch (RejectedExecutionException e) {
       log.debug("Ignoring a task that was submitted after shutdown.", e);
     }
@@ -48,7 +48,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
   public Timer schedule(Duration delay, Runnable task) {
     try {
       Future<?> timer =
-          executor.schedule(() -> guarded(task), delay.toNanos(), TimeUnit.NANOSECONDS);
+          executor.schedule(() -> runAndLogFailure(task), delay.toNanos(), TimeUnit.NANOSECONDS);
       return () -> timer.cancel(false);
     } catch (RejectedExecutionException e) {
       log.debug("Ignoring a timer that was scheduled after shutdown.", e);
@@ -60,11 +60,11 @@ public final class NodeLoop implements Executor, AutoCloseable {
    * Runs a task immediately and then repeatedly with a fixed delay. Logging of repeated failures is
    * rate-limited.
    */
-  public void every(Duration pause, Runnable task) {
+  public void scheduleRepeating(Duration pause, Runnable task) {
     RepeatedFailure failure = new RepeatedFailure();
     var unused =
         executor.scheduleWithFixedDelay(
-            () -> guarded(task, failure), 0, pause.toNanos(), TimeUnit.NANOSECONDS);
+            () -> runAndLogFailure(task, failure), 0, pause.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /** Rejects new tasks and cancels the timers, without waiting for the running task. */
@@ -74,20 +74,20 @@ public final class NodeLoop implements Executor, AutoCloseable {
   }
 
   /** Waits for the thread to finish after {@link #close}. Returns false on timeout. */
-  public boolean awaitEnd(Duration most) {
+  public boolean awaitTermination(Duration timeout) {
     try {
-      return executor.awaitTermination(most.toNanos(), TimeUnit.NANOSECONDS);
+      return executor.awaitTermination(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return false;
     }
   }
 
-  private static void guarded(Runnable task) {
-    guarded(task, new RepeatedFailure());
+  private static void runAndLogFailure(Runnable task) {
+    runAndLogFailure(task, new RepeatedFailure());
   }
 
-  private static void guarded(Runnable task, RepeatedFailure failure) {
+  private static void runAndLogFailure(Runnable task, RepeatedFailure failure) {
     try {
       task.run();
     } catch (RuntimeException | Error e) {

@@ -38,7 +38,7 @@ public final class Proposer implements AutoCloseable {
     void admit(byte[] entry) throws LogUnavailableException;
   }
 
-  private static final String UNKNOWN =
+  private static final String UNCONFIRMED_PREFIX =
       "The change is not confirmed, but may still be committed later: ";
 
   private final ReplicatedLog raft;
@@ -46,7 +46,7 @@ public final class Proposer implements AutoCloseable {
   private final Gate gate;
   private final NodeLoop timer;
   private final NodeTuning tuning;
-  private final Set<Attempt> underWay = ConcurrentHashMap.newKeySet();
+  private final Set<PendingProposal> pendingProposals = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
   public Proposer(
@@ -70,7 +70,7 @@ public final class Proposer implements AutoCloseable {
    * @return a future that completes when the entry is applied locally and the listeners have been
    *     notified
    */
-  public CompletableFuture<Committed> once(byte[] entry) {
+  public CompletableFuture<Committed> proposeOnce(byte[] entry) {
     try {
       gate.admit(entry);
       return raft.propose(entry)
@@ -86,34 +86,34 @@ public final class Proposer implements AutoCloseable {
    * {@link LogUnavailableException}, but the entry may still commit later. Cancelling the future
    * stops the retries.
    */
-  public CompletableFuture<Committed> propose(byte[] entry, Duration most) {
-    Attempt attempt = new Attempt(entry, () -> true, null);
-    NodeLoop.Timer late = timer.schedule(most, attempt::late);
+  public CompletableFuture<Committed> propose(byte[] entry, Duration timeout) {
+    PendingProposal attempt = new PendingProposal(entry, () -> true, null);
+    NodeLoop.Timer late = timer.schedule(timeout, attempt::failWithTimeout);
     var unused = attempt.done.whenComplete((committed, error) -> late.cancel());
-    return begin(attempt);
+    return startProposal(attempt);
   }
 
   /**
    * Proposes an entry and retries while {@code wanted} is true, then cancels the future.
    *
-   * @param what describes the entry in the message that is logged for each retry
+   * @param description describes the entry in the message that is logged for each retry
    */
   public CompletableFuture<Committed> proposeWhile(
-      BooleanSupplier wanted, String what, byte[] entry) {
-    return begin(new Attempt(entry, wanted, what));
+      BooleanSupplier wanted, String description, byte[] entry) {
+    return startProposal(new PendingProposal(entry, wanted, description));
   }
 
   /**
    * Proposes an entry with retries and blocks until it is applied locally or the timeout expires.
    */
-  public Committed commit(byte[] entry, Duration most)
+  public Committed commit(byte[] entry, Duration timeout)
       throws LogUnavailableException, InterruptedException {
-    CompletableFuture<Committed> done = propose(entry, most);
+    CompletableFuture<Committed> done = propose(entry, timeout);
     try {
       return done.get();
     } catch (ExecutionException e) {
-      Throwable cause = Cause.of(e);
-      throw new LogUnavailableException(Cause.text(cause), cause);
+      Throwable cause = FailureCause.unwrap(e);
+      throw new LogUnavailableException(FailureCause.messageOf(cause), cause);
     } finally {
       done.cancel(false);
     }
@@ -125,28 +125,28 @@ public final class Proposer implements AutoCloseable {
    *
    * @throws LogUnavailableException if the read barrier fails or times out
    */
-  public void catchUp() throws LogUnavailableException, InterruptedException {
-    long most = tuning.barrierMost().toMillis();
+  public void awaitReadBarrier() throws LogUnavailableException, InterruptedException {
+    long timeout = tuning.barrierTimeout().toMillis();
     try {
-      long unused = raft.barrier().get(most, TimeUnit.MILLISECONDS);
+      long unused = raft.barrier().get(timeout, TimeUnit.MILLISECONDS);
     } catch (ExecutionException | CancellationException e) {
       throw new LogUnavailableException(
           "This member could not confirm that its replica is up to date: "
-              + Cause.text(Cause.of(e))
+              + FailureCause.messageOf(FailureCause.unwrap(e))
               + ".",
           e);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(
-          "This member could not confirm within " + most + " ms that its replica is up to date.",
+          "This member could not confirm within " + timeout + " ms that its replica is up to date.",
           e);
     }
   }
 
-  private CompletableFuture<Committed> begin(Attempt attempt) {
-    underWay.add(attempt);
-    var unused = attempt.done.whenComplete((committed, error) -> underWay.remove(attempt));
+  private CompletableFuture<Committed> startProposal(PendingProposal attempt) {
+    pendingProposals.add(attempt);
+    var unused = attempt.done.whenComplete((committed, error) -> pendingProposals.remove(attempt));
     if (closed) {
-      attempt.closed();
+      attempt.failWithShutdown();
     }
     attempt.propose();
     return attempt.done;
@@ -156,23 +156,23 @@ public final class Proposer implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    underWay.forEach(Attempt::closed);
+    pendingProposals.forEach(PendingProposal::failWithShutdown);
   }
 
   /** An entry that is retried until its future completes or is cancelled. */
-  private final class Attempt {
+  private final class PendingProposal {
     private final byte[] entry;
     private final BooleanSupplier wanted;
-    private final @Nullable String what;
-    private final Backoff backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMost());
+    private final @Nullable String description;
+    private final Backoff backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMax());
     private final CompletableFuture<Committed> done = new CompletableFuture<>();
-    private volatile Throwable late =
-        new LogUnavailableException(UNKNOWN + "the leader has not responded yet");
+    private volatile Throwable timeoutError =
+        new LogUnavailableException(UNCONFIRMED_PREFIX + "the leader has not responded yet");
 
-    Attempt(byte[] entry, BooleanSupplier wanted, @Nullable String what) {
+    PendingProposal(byte[] entry, BooleanSupplier wanted, @Nullable String description) {
       this.entry = entry;
       this.wanted = wanted;
-      this.what = what;
+      this.description = description;
     }
 
     void propose() {
@@ -180,34 +180,39 @@ public final class Proposer implements AutoCloseable {
         done.cancel(false);
       }
       if (!done.isDone()) {
-        var unused = once(entry).whenComplete(this::answered);
+        var unused = proposeOnce(entry).whenComplete(this::onResponse);
       }
     }
 
-    private void answered(@Nullable Committed committed, @Nullable Throwable error) {
+    private void onResponse(@Nullable Committed committed, @Nullable Throwable error) {
       if (committed != null) {
         done.complete(committed);
         return;
       }
-      Throwable cause = Cause.of(error);
+      Throwable cause = FailureCause.unwrap(error);
       if (cause instanceof LogUnavailableException || cause instanceof RejectedExecutionException) {
-        if (what != null) {
-          log.info("{} was not committed and will be retried: {}", what, Cause.text(cause));
+        if (description != null) {
+          log.info(
+              "{} was not committed and will be retried: {}",
+              description,
+              FailureCause.messageOf(cause));
         } else {
-          log.debug("Retrying a log entry of {} bytes: {}", entry.length, Cause.text(cause));
+          log.debug(
+              "Retrying a log entry of {} bytes: {}", entry.length, FailureCause.messageOf(cause));
         }
-        late = new LogUnavailableException(UNKNOWN + Cause.text(cause), cause);
+        timeoutError =
+            new LogUnavailableException(UNCONFIRMED_PREFIX + FailureCause.messageOf(cause), cause);
         timer.schedule(backoff.next(), this::propose);
       } else {
         done.completeExceptionally(cause);
       }
     }
 
-    void late() {
-      done.completeExceptionally(late);
+    void failWithTimeout() {
+      done.completeExceptionally(timeoutError);
     }
 
-    void closed() {
+    void failWithShutdown() {
       done.completeExceptionally(
           new LogUnavailableException(
               "The daemon is shutting down. Changes that were already submitted may still be"

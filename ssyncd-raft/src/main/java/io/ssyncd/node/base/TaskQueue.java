@@ -20,8 +20,8 @@ public final class TaskQueue {
 
   private final String owner;
   private final ThreadPoolExecutor thread;
-  private final AtomicInteger open = new AtomicInteger();
-  private volatile @Nullable Task<?> running;
+  private final AtomicInteger unfinishedCount = new AtomicInteger();
+  private volatile @Nullable CancellableTask<?> running;
   private volatile boolean closed;
 
   /**
@@ -42,46 +42,46 @@ public final class TaskQueue {
   }
 
   /** Queues a task. The task fails immediately if the queue is full or closed. */
-  public synchronized <T> Task<T> submit(Task<T> task) {
+  public synchronized <T> CancellableTask<T> submit(CancellableTask<T> task) {
     if (closed) {
-      task.refuse(owner + " is shutting down");
+      task.reject(owner + " is shutting down");
       return task;
     }
     try {
-      open.incrementAndGet();
+      unfinishedCount.incrementAndGet();
       thread.execute(() -> run(task));
     } catch (RejectedExecutionException e) {
-      open.decrementAndGet();
-      task.refuse(owner + ": " + MAX_WAITING + " writes are already queued; retry later");
+      unfinishedCount.decrementAndGet();
+      task.reject(owner + ": " + MAX_WAITING + " writes are already queued; retry later");
     }
     return task;
   }
 
   /** Returns whether any task is running or queued. */
   public boolean isBusy() {
-    return open.get() > 0;
+    return unfinishedCount.get() > 0;
   }
 
-  private void run(Task<?> task) {
+  private void run(CancellableTask<?> task) {
     running = task;
     if (closed) {
       task.stop();
     }
     task.run();
     running = null;
-    open.decrementAndGet();
+    unfinishedCount.decrementAndGet();
   }
 
   /**
-   * Cancels the running and queued tasks, runs {@code last} on the queue's thread, and shuts the
-   * thread down.
+   * Cancels the running and queued tasks, runs {@code finalAction} on the queue's thread, and shuts
+   * the thread down.
    */
-  public synchronized void close(Runnable last) {
+  public synchronized void close(Runnable finalAction) {
     if (closed) {
       return;
     }
     closed = true;
-    Task<?> now = running;
+    CancellableTask<?> now = running;
     if (now != null) {
       now.stop();
     }
@@ -90,9 +90,9 @@ public final class TaskQueue {
     waiting.forEach(
         Runnable
             ::run); // The drained tasks were cancelled and failed without doing their work, so only
-                    // the final
+    // the final
     // action remains.
-    thread.execute(last);
+    thread.execute(finalAction);
     thread.shutdown();
   }
 }

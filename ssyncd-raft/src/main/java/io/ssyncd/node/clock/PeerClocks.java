@@ -21,7 +21,7 @@ final class PeerClocks {
   private final HostClock clock;
 
   /** For each member, how far its wall clock is ahead of this host's monotonic clock. */
-  private final Map<String, Long> aheadOfSteadyMs = new HashMap<>();
+  private final Map<String, Long> aheadOfMonotonicMs = new HashMap<>();
 
   private long previousOwnMs;
 
@@ -47,15 +47,15 @@ final class PeerClocks {
       // measured before the step.
       return;
     }
-    aheadOfSteadyMs.keySet().retainAll(members.stream().map(LogMember::name).toList());
+    aheadOfMonotonicMs.keySet().retainAll(members.stream().map(LogMember::name).toList());
     for (LogMember member : members) {
       ClockOffset offset = member.clock();
       if (!member.name().equals(self)
           && offset != null
           && offset.error().compareTo(MAX_ERROR) <= 0) {
-        aheadOfSteadyMs.put(member.name(), offset.ahead().toMillis() + own.getAsLong());
+        aheadOfMonotonicMs.put(member.name(), offset.ahead().toMillis() + own.getAsLong());
       }
     }
-    clock.setPeerClocks(aheadOfSteadyMs.values());
+    clock.setPeerClocks(aheadOfMonotonicMs.values());
   }
 }

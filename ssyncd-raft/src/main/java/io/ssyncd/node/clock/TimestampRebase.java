@@ -22,12 +22,12 @@ public final class TimestampRebase {
   private static final Logger log = LoggerFactory.getLogger(TimestampRebase.class);
 
   private final TableView table;
-  private final RecordsClock clock;
+  private final LeaderClockOffset clock;
   private final LeaderTerm leaderTerm;
   private final Intake intake;
   private final Supplier<CompletableFuture<Void>> drained;
   private final NodeLoop loop;
-  private @Nullable CompletableFuture<Void> begun;
+  private @Nullable CompletableFuture<Void> currentRun;
 
   /**
    * @param table the replicated state with unconverted timestamps
@@ -36,7 +36,7 @@ public final class TimestampRebase {
    */
   public TimestampRebase(
       TableView table,
-      RecordsClock clock,
+      LeaderClockOffset clock,
       LeaderTerm leaderTerm,
       Intake intake,
       Supplier<CompletableFuture<Void>> drained,
@@ -50,18 +50,18 @@ public final class TimestampRebase {
   }
 
   /** Returns the replicated state with timestamps converted to this host's clock. */
-  public TableView inOwnTime() {
-    return new RecordsInOwnTime(table, clock::aheadMs);
+  public TableView localTimeView() {
+    return new LocalTimeTableView(table, clock::aheadMs);
   }
 
   /**
    * Returns whether the record timestamps already match this host's clock. If so, makes the local
    * clock the reference from now on.
    */
-  public boolean needless() {
+  public boolean adoptLocalClockIfInSync() {
     boolean same = clock.aheadMs() == 0;
     if (same) {
-      clock.own();
+      clock.switchToLocalClock();
     }
     return same;
   }
@@ -71,10 +71,10 @@ public final class TimestampRebase {
    * when the records are committed or the term ends.
    */
   public CompletableFuture<Void> begin() {
-    CompletableFuture<Void> done = begun;
+    CompletableFuture<Void> done = currentRun;
     if (done == null || done.isDone()) {
       done = new CompletableFuture<>();
-      begun = done;
+      currentRun = done;
       long ahead = clock.aheadMs();
       List<SessionRecord> records =
           table.counts().keySet().stream()
@@ -86,7 +86,7 @@ public final class TimestampRebase {
               + " timestamps and replicating the records again.",
           records.size(),
           ahead);
-      tell(records, 0, ahead, done);
+      submitRecords(records, 0, ahead, done);
     }
     return done;
   }
@@ -95,14 +95,14 @@ public final class TimestampRebase {
    * Queues converted records until the ingest queue is full, and continues after those are
    * committed.
    */
-  private void tell(
+  private void submitRecords(
       List<SessionRecord> records, int from, long ahead, CompletableFuture<Void> done) {
     int next = from;
     while (next < records.size()
         && intake.offer(new Mutation.Put(records.get(next).later(-ahead)))) {
       next++;
     }
-    int told = next;
+    int nextIndex = next;
     var unused =
         drained
             .get()
@@ -112,10 +112,10 @@ public final class TimestampRebase {
                         () -> {
                           if (leaderTerm.isOver()) {
                             done.complete(null);
-                          } else if (told < records.size()) {
-                            tell(records, told, ahead, done);
+                          } else if (nextIndex < records.size()) {
+                            submitRecords(records, nextIndex, ahead, done);
                           } else {
-                            clock.own();
+                            clock.switchToLocalClock();
                             done.complete(null);
                           }
                         }));

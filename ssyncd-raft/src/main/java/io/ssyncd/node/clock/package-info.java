@@ -1,6 +1,6 @@
 /**
  * Corrects the timestamps of kernel records for clock offsets between members. Internal API. Start
- * with {@link RecordsClock}.
+ * with {@link LeaderClockOffset}.
  *
  * <p>Each member estimates the other members' offsets from request round trips. Offsets are stored
  * against the monotonic clock, so a step of the local wall clock does not affect them. An offset or

@@ -10,24 +10,24 @@ import org.jspecify.annotations.Nullable;
 /** A copy of the replicated state at one log index, used to compare members. Not thread-safe. */
 final class FrozenTable {
   private final TableCopy copy;
-  private final String rest;
-  private @Nullable Scope lastScope;
-  private @Nullable ScopeBuckets last;
+  private final String metadata;
+  private @Nullable Scope cachedScope;
+  private @Nullable ScopeBuckets cachedBuckets;
 
   /**
-   * @param rest a description of the replicated state other than records, such as the epoch
+   * @param metadata a description of the replicated state other than records, such as the epoch
    */
-  FrozenTable(TableCopy copy, String rest) {
+  FrozenTable(TableCopy copy, String metadata) {
     this.copy = copy;
-    this.rest = rest;
+    this.metadata = metadata;
   }
 
   long index() {
     return copy.index();
   }
 
-  String rest() {
-    return rest;
+  String metadata() {
+    return metadata;
   }
 
   List<Scope> scopes() {
@@ -40,11 +40,11 @@ final class FrozenTable {
 
   /** Returns the hash buckets of a farm, table or map. The last result is cached. */
   ScopeBuckets buckets(Scope scope, int count) {
-    ScopeBuckets known = last;
-    if (known == null || !scope.equals(lastScope) || known.count() != count) {
+    ScopeBuckets known = cachedBuckets;
+    if (known == null || !scope.equals(cachedScope) || known.count() != count) {
       known = ScopeBuckets.of(scope, records(scope), count);
-      last = known;
-      lastScope = scope;
+      cachedBuckets = known;
+      cachedScope = scope;
     }
     return known;
   }

@@ -28,13 +28,13 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   public static final int MAX_RECORDS = 10_000;
 
   private static final int MAX_WAITING = 16;
-  private static final int ANSWER_SECONDS = 10;
+  private static final int RESPONSE_TIMEOUT_SECONDS = 10;
 
   private final ReplicatedLog raft;
   private final String self;
   private final Function<byte[], ? extends CompletableFuture<?>> propose;
-  private final FrozenTables tables;
-  private final Answers answers;
+  private final FrozenTableRegistry tables;
+  private final DiffRequestHandler requestHandler;
   private final ThreadPoolExecutor thread;
 
   /**
@@ -59,8 +59,8 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     this.raft = raft;
     this.self = self;
     this.propose = propose;
-    this.tables = new FrozenTables(table);
-    this.answers = new Answers(tables);
+    this.tables = new FrozenTableRegistry(table);
+    this.requestHandler = new DiffRequestHandler(tables);
     this.thread =
         new ThreadPoolExecutor(
             1,
@@ -84,18 +84,18 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
 
   /** Releases expired frozen copies of the replicated state. Call periodically. */
   public void tick() {
-    tables.dropOld();
+    tables.dropExpired();
   }
 
   @Override
   public CompletableFuture<byte[]> answer(String from, byte[] bytes) {
     CompletableFuture<byte[]> done = new CompletableFuture<>();
     try {
-      Question question = Question.decode(bytes);
+      DiffRequest question = DiffRequest.decode(bytes);
       thread.execute(
           () -> {
             try {
-              done.complete(answers.answer(question));
+              done.complete(requestHandler.handle(question));
             } catch (Exception | Error e) {
               done.completeExceptionally(e);
             }
@@ -115,12 +115,12 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
    *
    * @param first the first member's name
    * @param second the second member's name
-   * @param most the maximum number of differing records to list, up to {@value #MAX_RECORDS}
+   * @param maxRecords the maximum number of differing records to list, up to {@value #MAX_RECORDS}
    * @throws IllegalArgumentException if the names are not two different members
    * @throws LogUnavailableException if the marker entry cannot be committed or a member does not
    *     respond
    */
-  public TableDiff compare(String first, String second, int most)
+  public TableDiff compare(String first, String second, int maxRecords)
       throws LogUnavailableException, InterruptedException {
     if (first.equals(second)) {
       throw new IllegalArgumentException(
@@ -131,22 +131,27 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
         throw new IllegalArgumentException("The cluster has no member named " + member + ".");
       }
     }
-    if (most < 1 || most > MAX_RECORDS) {
+    if (maxRecords < 1 || maxRecords > MAX_RECORDS) {
       throw new IllegalArgumentException(
-          "The number of records to list must be 1 to " + MAX_RECORDS + ", but is " + most + ".");
+          "The number of records to list must be 1 to "
+              + MAX_RECORDS
+              + ", but is "
+              + maxRecords
+              + ".");
     }
     UUID request = UUID.randomUUID();
-    Comparison comparison = new Comparison(request, first, second, most, this::ask);
+    ReplicaComparison comparison =
+        new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
       comparison.prepare();
-      mark(request);
+      commitMarker(request);
       return comparison.compare();
     } finally {
-      comparison.done();
+      comparison.release();
     }
   }
 
-  private void mark(UUID request) throws LogUnavailableException, InterruptedException {
+  private void commitMarker(UUID request) throws LogUnavailableException, InterruptedException {
     CompletableFuture<?> mark;
     try {
       mark = propose.apply(EntryCodec.encode(new Entry.Mark(request)));
@@ -156,7 +161,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     Object unused = await(mark, "The comparison request was not committed to the Raft log");
   }
 
-  private byte[] ask(String member, Question question)
+  private byte[] sendRequest(String member, DiffRequest question)
       throws LogUnavailableException, InterruptedException {
     return await(
         member.equals(self) ? answer(self, question.encode()) : raft.ask(member, question.encode()),
@@ -166,12 +171,12 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private static <T> T await(CompletableFuture<T> answer, String why)
       throws LogUnavailableException, InterruptedException {
     try {
-      return answer.get(ANSWER_SECONDS, TimeUnit.SECONDS);
+      return answer.get(RESPONSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new LogUnavailableException(why + ": " + cause.getMessage(), cause);
     } catch (TimeoutException e) {
-      throw new LogUnavailableException(why + " within " + ANSWER_SECONDS + " s.", e);
+      throw new LogUnavailableException(why + " within " + RESPONSE_TIMEOUT_SECONDS + " s.", e);
     }
   }
 

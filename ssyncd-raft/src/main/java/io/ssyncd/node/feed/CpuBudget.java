@@ -5,14 +5,14 @@ package io.ssyncd.node.feed;
  * each task. Thread-safe.
  */
 final class CpuBudget {
-  private static final long SECOND = 1_000_000_000L;
-  private static final int WINDOW = 60;
+  private static final long NANOS_PER_SECOND = 1_000_000_000L;
+  private static final int WINDOW_SECONDS = 60;
 
   private final int percent;
-  private final long[] spent = new long[WINDOW];
+  private final long[] spent = new long[WINDOW_SECONDS];
   private final long beganNanos = System.nanoTime();
   private long second;
-  private long freeNanos = beganNanos;
+  private long nextAllowedNanos = beganNanos;
 
   /** Creates a budget that allows the given percentage of one core, averaged over many tasks. */
   CpuBudget(int percent) {
@@ -20,37 +20,37 @@ final class CpuBudget {
   }
 
   /** Returns whether the pause after the previous task is over, so that the next task may start. */
-  synchronized boolean isFree(long nowNanos) {
-    return nowNanos - freeNanos >= 0;
+  synchronized boolean isAvailable(long nowNanos) {
+    return nowNanos - nextAllowedNanos >= 0;
   }
 
   /** Records the CPU time of a finished task and extends the pause accordingly. */
-  synchronized void spent(long cpuNanos, long nowNanos) {
-    long begin = freeNanos - nowNanos > 0 ? freeNanos : nowNanos;
-    freeNanos = begin + cpuNanos * (100 - percent) / percent;
-    roll(nowNanos);
-    spent[(int) (second % WINDOW)] += cpuNanos;
+  synchronized void recordUsage(long cpuNanos, long nowNanos) {
+    long begin = nextAllowedNanos - nowNanos > 0 ? nextAllowedNanos : nowNanos;
+    nextAllowedNanos = begin + cpuNanos * (100 - percent) / percent;
+    advanceWindow(nowNanos);
+    spent[(int) (second % WINDOW_SECONDS)] += cpuNanos;
   }
 
   /** Returns the CPU usage over the last minute as a fraction of one core. */
-  synchronized double share(long nowNanos) {
-    roll(nowNanos);
+  synchronized double recentUsage(long nowNanos) {
+    advanceWindow(nowNanos);
     long sum = 0;
     for (long each : spent) {
       sum += each;
     }
-    return (double) sum / (WINDOW * SECOND);
+    return (double) sum / (WINDOW_SECONDS * NANOS_PER_SECOND);
   }
 
   /** Returns the CPU limit as a fraction of one core. */
-  double bound() {
+  double limit() {
     return percent / 100.0;
   }
 
-  private void roll(long nowNanos) {
-    long now = (nowNanos - beganNanos) / SECOND;
-    for (long each = Math.max(second + 1, now - WINDOW + 1); each <= now; each++) {
-      spent[(int) (each % WINDOW)] = 0;
+  private void advanceWindow(long nowNanos) {
+    long now = (nowNanos - beganNanos) / NANOS_PER_SECOND;
+    for (long each = Math.max(second + 1, now - WINDOW_SECONDS + 1); each <= now; each++) {
+      spent[(int) (each % WINDOW_SECONDS)] = 0;
     }
     second = Math.max(second, now);
   }

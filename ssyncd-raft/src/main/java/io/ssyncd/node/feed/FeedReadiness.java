@@ -19,7 +19,7 @@ public final class FeedReadiness {
    * A proxy that runs this long on a standby is assumed to run permanently, rather than being
    * started on promotion.
    */
-  private static final Duration STANDBY_PROOF = Duration.ofSeconds(10);
+  private static final Duration MIN_STANDBY_UPTIME = Duration.ofSeconds(10);
 
   /** A proxy counts as being in use for this long after a client's last change. */
   private static final Duration RECENT_TRAFFIC = Duration.ofSeconds(2);
@@ -31,7 +31,7 @@ public final class FeedReadiness {
   private boolean everConnected;
 
   /**
-   * Whether the proxy has run on this standby for {@link #STANDBY_PROOF} since its replication
+   * Whether the proxy has run on this standby for {@link #MIN_STANDBY_UPTIME} since its replication
    * started.
    */
   private boolean ranOnStandby;
@@ -58,7 +58,7 @@ public final class FeedReadiness {
    * @param caughtUp whether the member has applied the committed log once since its start
    * @param configured whether this host's configuration names the farm or kind
    * @param writtenOnPromotion whether {@code promotion.write} includes the kind
-   * @param keptCurrent whether standby sync is enabled
+   * @param standbySyncEnabled whether standby sync is enabled
    * @param longInterval whether the standby sync interval exceeds one second
    * @param vipFollowsLeader whether a track file moves the VIP to the leader
    */
@@ -67,7 +67,7 @@ public final class FeedReadiness {
       boolean caughtUp,
       boolean configured,
       boolean writtenOnPromotion,
-      boolean keptCurrent,
+      boolean standbySyncEnabled,
       boolean longInterval,
       boolean vipFollowsLeader,
       boolean holdsVip,
@@ -89,30 +89,30 @@ public final class FeedReadiness {
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
       return setup.configured() ? refused : refused.asDeliberate();
     }
-    boolean connected = local.source().isConnected();
+    boolean connected = local.sourceStatus().isConnected();
     observe(setup, connected, nowNanos);
     if (proxy && !connected) {
-      Readiness absent = deliberateAbsence(setup);
+      Readiness absent = readinessIfProxyDeliberatelyAbsent(setup);
       if (absent != null) {
         return absent;
       }
     }
     Optional<Readiness> verdict =
-        local.ask(
+        local.queryEndpoint(
             endpoint -> endpoint.readiness(table),
             Optional.of(
                 Readiness.notReady("the readiness check failed; the daemon's log has the error")));
-    Readiness host = verdict.orElseGet(() -> proxy ? releasedProxyRules() : Readiness.READY);
+    Readiness host = verdict.orElseGet(() -> proxy ? fallbackProxyReadiness() : Readiness.READY);
     if (!setup.writtenOnPromotion()) {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : deliberate(
+              : deliberateCost(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
                   records);
-      return omitted.worse(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
+      return omitted.worseOf(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
     }
     if (verdict.isEmpty()) {
       return host;
@@ -120,9 +120,9 @@ public final class FeedReadiness {
     if (host.isProblem()) {
       explainedFailures = local.health().status().failures();
     }
-    Readiness lastWrite = lastWrite();
-    return host.worse(host.deliberate() ? lastWrite.asDeliberate() : lastWrite)
-        .worse(backlog(setup, records, nowNanos));
+    Readiness lastWrite = lastWriteReadiness();
+    return host.worseOf(host.deliberate() ? lastWrite.asDeliberate() : lastWrite)
+        .worseOf(backlogReadiness(setup, records, nowNanos));
   }
 
   /** Returns whether a client has used the proxy in the last two seconds. Thread-safe. */
@@ -132,7 +132,7 @@ public final class FeedReadiness {
   }
 
   private void observe(Setup setup, boolean connected, long nowNanos) {
-    long seen = local.source().clientChangeCount();
+    long seen = local.sourceStatus().clientChangeCount();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
@@ -141,12 +141,12 @@ public final class FeedReadiness {
     failed = !connected && (failed || (wasConnected && (setup.leads() || !ledWhileConnected)));
     ledWhileConnected = connected && (ledWhileConnected || setup.leads());
     wasConnected = connected;
-    writtenAsLeader = setup.leads() && (writtenAsLeader || local.source().isIngesting());
+    writtenAsLeader = setup.leads() && (writtenAsLeader || local.sourceStatus().isIngesting());
     if (!connected || setup.leads() || setup.holdsVip() || !local.feed().kind().isProxy()) {
       idleSinceNanos = null;
     } else if (idleSinceNanos == null) {
       idleSinceNanos = nowNanos;
-    } else if (nowNanos - idleSinceNanos >= STANDBY_PROOF.toNanos()) {
+    } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
       if (!setup.vipFollowsLeader()) {
         setup.marker().set();
@@ -159,7 +159,7 @@ public final class FeedReadiness {
    * setting says that a standby starts its proxy only on promotion, so that is inferred from the
    * proxy never having run while this member followed.
    */
-  private @Nullable Readiness deliberateAbsence(Setup setup) {
+  private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(Setup setup) {
     if (!setup.configured() && !everConnected) {
       return Readiness.unavailable("the farm is not configured on this host").asDeliberate();
     }
@@ -167,9 +167,9 @@ public final class FeedReadiness {
         setup.leads()
             || failed
             || ranOnStandby
-            || (setup.keptCurrent() && (setup.vipFollowsLeader() || setup.marker().isSet()));
+            || (setup.standbySyncEnabled() && (setup.vipFollowsLeader() || setup.marker().isSet()));
     boolean startsOnPromotion = !expected;
-    return startsOnPromotion && local.source().isUnreachable()
+    return startsOnPromotion && local.sourceStatus().isUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
@@ -181,21 +181,21 @@ public final class FeedReadiness {
    * Computes the readiness of a proxy whose endpoint does not implement {@link
    * io.ssyncd.node.Endpoint#readiness}.
    */
-  private Readiness releasedProxyRules() {
-    if (local.source().sendsNoEvents()) {
+  private Readiness fallbackProxyReadiness() {
+    if (local.sourceStatus().sendsNoEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
-    if (local.source().isUnreachable()) {
+    if (local.sourceStatus().isUnreachable()) {
       return Readiness.unavailable("Pound is not reachable");
     }
-    Warning unprepared = local.unprepared();
+    Warning unprepared = local.incompatibilityWarning();
     return unprepared == null
         ? Readiness.READY
         : Readiness.notReady(
             "Pound would refuse the replicated sessions (" + unprepared.code() + ")");
   }
 
-  private Readiness lastWrite() {
+  private Readiness lastWriteReadiness() {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
@@ -204,38 +204,40 @@ public final class FeedReadiness {
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)
           : Readiness.notReady(reason);
     }
-    String rejected = health.rejected();
+    String rejected = health.describeRejectedRecords();
     return rejected == null ? Readiness.READY : Readiness.notReady(rejected);
   }
 
-  private Readiness backlog(Setup setup, long records, long nowNanos) {
-    Backlog backlog = local.backlog();
+  private Readiness backlogReadiness(Setup setup, long records, long nowNanos) {
+    SinkBacklog backlog = local.backlog();
     if (!setup.caughtUp()) {
       return Readiness.catchingUp(
           "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);
     }
-    if (!setup.keptCurrent() && !setup.leads()) {
-      backlog.lostContents();
+    if (!setup.standbySyncEnabled() && !setup.leads()) {
+      backlog.onContentsLost();
       return records == 0
           ? Readiness.READY
-          : deliberate(
+          : deliberateCost(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               records);
     }
     if (local.sink().isUnwritten() && !backlog.isWriting()) {
-      backlog.lostContents();
+      backlog.onContentsLost();
     } else if (setup.leads() && !local.health().isUnfinished()) {
-      backlog.upToDate();
+      backlog.markUpToDate();
     }
-    OptionalLong left = local.ask(endpoint -> endpoint.sink().left(), OptionalLong.empty());
+    OptionalLong left =
+        local.queryEndpoint(endpoint -> endpoint.sink().left(), OptionalLong.empty());
     Readiness readiness = backlog.readiness(records, left, nowNanos);
-    boolean current = setup.keptCurrent() && !setup.longInterval();
+    boolean current = setup.standbySyncEnabled() && !setup.longInterval();
     return current || writtenAsLeader ? readiness : readiness.asDeliberate();
   }
 
-  private Readiness deliberate(Impact impact, String reason, long records) {
-    Duration estimate = impact == Impact.DELAY ? local.backlog().timeFor(records) : Duration.ZERO;
+  private Readiness deliberateCost(Impact impact, String reason, long records) {
+    Duration estimate =
+        impact == Impact.DELAY ? local.backlog().estimateWriteTime(records) : Duration.ZERO;
     return new Readiness(impact, reason, records, estimate, true);
   }
 }

@@ -22,9 +22,9 @@ public final class FeedSink {
   private final Feed feed;
   private final GuardedEndpoint endpoint;
   private final SinkHealth health;
-  private final Backlog backlog;
+  private final SinkBacklog backlog;
 
-  FeedSink(Feed feed, GuardedEndpoint endpoint, SinkHealth health, Backlog backlog) {
+  FeedSink(Feed feed, GuardedEndpoint endpoint, SinkHealth health, SinkBacklog backlog) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.health = health;
@@ -44,7 +44,7 @@ public final class FeedSink {
         puts++;
       }
     }
-    backlog.changed(puts);
+    backlog.addChanges(puts);
   }
 
   private boolean belongsToFeed(SessionKey key) {
@@ -72,7 +72,7 @@ public final class FeedSink {
   Set<Scope> pollEmptiedScopes() {
     Set<Scope> emptied = endpoint.query(end -> end.sink().emptied(), Set.of());
     if (!emptied.isEmpty()) {
-      backlog.lostContents();
+      backlog.onContentsLost();
     }
     return emptied;
   }
@@ -108,8 +108,9 @@ public final class FeedSink {
   /** Clears the reported problems of earlier writes that no longer apply. */
   void clearResolvedProblems(TableView table, long nowNanos) {
     if (isUnwritten()) {
-      health.forget(SinkState.PARTIAL);
+      health.resetIfInState(SinkState.PARTIAL);
     }
-    health.review(table, nowNanos, report -> endpoint.test(end -> end.sink().isOver(report)));
+    health.clearIfResolved(
+        table, nowNanos, report -> endpoint.test(end -> end.sink().isOver(report)));
   }
 }

@@ -26,12 +26,13 @@ public final class FeedSource {
 
   private final Feed feed;
   private final GuardedEndpoint endpoint;
-  private final Standby standby;
+  private final SourceStandbyController standby;
   private final SinkHealth health;
   private final long openedNanos = System.nanoTime();
   private volatile boolean ingesting;
 
-  FeedSource(Feed feed, GuardedEndpoint endpoint, Standby standby, SinkHealth health) {
+  FeedSource(
+      Feed feed, GuardedEndpoint endpoint, SourceStandbyController standby, SinkHealth health) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.standby = standby;
@@ -41,7 +42,7 @@ public final class FeedSource {
   /** Starts ingesting into {@code intake}. On failure it logs the error and returns false. */
   boolean start(Intake intake) {
     try {
-      standby.ingestStarted();
+      standby.onIngestStarted();
       endpoint.require().source().start(intake);
       ingesting = true;
     } catch (IOException | RuntimeException e) {
@@ -49,7 +50,7 @@ public final class FeedSource {
           "{}: The daemon could not start reading local changes, so they are not replicated.",
           feed,
           e);
-      health.failed(this, "the daemon could not start reading local changes: " + e);
+      health.onWriteFailed(this, "the daemon could not start reading local changes: " + e);
       stop();
     }
     return ingesting;
@@ -58,7 +59,7 @@ public final class FeedSource {
   /** Stops ingesting. Changes that the source has already reported are still proposed. */
   void stop() {
     ingesting = false;
-    standby.ingestStopped();
+    standby.onIngestStopped();
   }
 
   /** Makes the source report again the local records that the replicated state lacks. */

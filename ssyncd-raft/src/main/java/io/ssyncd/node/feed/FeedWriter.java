@@ -4,9 +4,9 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.Cause;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.base.Task;
 import io.ssyncd.node.base.TaskQueue;
 import io.ssyncd.session.Feed;
 import java.io.IOException;
@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs all blocking operations on a feed's sink, one at a time and in the order of submission, and
- * records the outcome of each write in {@link SinkHealth} and {@link Backlog}.
+ * records the outcome of each write in {@link SinkHealth} and {@link SinkBacklog}.
  *
  * <p>Any thread may submit work. It runs on the feed's own thread, {@code ssyncd-write-KIND-NAME}.
  */
@@ -48,7 +48,7 @@ public final class FeedWriter {
   private final GuardedEndpoint endpoint;
   private final FeedSink sink;
   private final SinkHealth health;
-  private final Backlog backlog;
+  private final SinkBacklog backlog;
   private final NodeLoop timer;
   private final Duration timeout;
   private final TaskQueue tasks;
@@ -62,7 +62,7 @@ public final class FeedWriter {
       GuardedEndpoint endpoint,
       FeedSink sink,
       SinkHealth health,
-      Backlog backlog,
+      SinkBacklog backlog,
       NodeLoop timer,
       Duration timeout) {
     this.feed = feed;
@@ -80,28 +80,28 @@ public final class FeedWriter {
    * Queues a write. The sink's health is updated before any caller sees the result. Nothing is
    * written once the order's fence no longer holds.
    */
-  public Task<List<ScopeReport>> write(WriteOrder order, Purpose purpose) {
-    Task<List<ScopeReport>> write = Task.of(() -> writeNow(order));
+  public CancellableTask<List<ScopeReport>> write(WriteOrder order, Purpose purpose) {
+    CancellableTask<List<ScopeReport>> write = CancellableTask.of(() -> writeNow(order));
     NodeLoop.Timer deadline =
         timer.schedule(
             timeout, () -> write.expire("the write timed out after " + timeout.toSeconds() + " s"));
     if (purpose == Purpose.PROMOTION) {
-      health.writing(write);
+      health.onPromotionWriteStarted(write);
     }
     return tasks.submit(
-        write.first(
+        write.beforeCompletion(
             (reports, error) -> {
               deadline.cancel();
               if (reports == null) {
-                recordUnfinishedWrite(write, order, purpose, Cause.of(error));
-              } else if (write.isCalledOff()) {
+                recordUnfinishedWrite(write, order, purpose, FailureCause.unwrap(error));
+              } else if (write.isCancelled()) {
                 log.info(
                     "{}: The daemon tried to cancel a write to Pound or the kernel, but the write"
                         + " completed anyway.",
                     feed);
               } else if (!order.dryRun()) {
                 boolean allScopes = order.scopes().isEmpty() || feed.kind().isProxy();
-                health.written(write, reports, allScopes);
+                health.onWriteCompleted(write, reports, allScopes);
               }
             }));
   }
@@ -117,39 +117,39 @@ public final class FeedWriter {
       return List.copyOf(end.sink().write(order));
     }
     if (sink.isUnwritten()) {
-      backlog.lostContents();
+      backlog.onContentsLost();
     }
-    Backlog.Write write = backlog.started(System.nanoTime());
+    SinkBacklog.Write write = backlog.onWriteStarted(System.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));
       long records = reports.stream().mapToLong(ScopeReport::applied).sum();
-      backlog.succeeded(write, records, System.nanoTime());
+      backlog.onWriteSucceeded(write, records, System.nanoTime());
       return reports;
     } finally {
-      backlog.ended();
+      backlog.onWriteEnded();
     }
   }
 
   /** The error of a cancelled write states its progress. A later write restores the remainder. */
   private void recordUnfinishedWrite(
-      Task<?> write, WriteOrder order, Purpose purpose, Throwable error) {
-    String text = Cause.text(error);
+      CancellableTask<?> write, WriteOrder order, Purpose purpose, Throwable error) {
+    String text = FailureCause.messageOf(error);
     boolean cancelled = error instanceof FencedException || error instanceof InterruptedException;
     if (cancelled) {
       String reason = order.fence().holds() ? "the write was cancelled" : order.fence().why();
       log.info("{}: Restoring records stopped early because {}. Details: {}", feed, reason, text);
     } else if (isInternalError(error)) {
       endpoint.logInternalError(error);
-    } else if (health.isNews(text)) {
+    } else if (health.isNewError(text)) {
       log.info("{}: The replicated records could not be restored on this host: {}", feed, text);
     }
     if (order.dryRun() || (cancelled && purpose == Purpose.STANDBY_SYNC)) {
       return;
     }
     if (cancelled || purpose == Purpose.OPERATOR) {
-      health.endedEarly(write, text);
+      health.onWriteAborted(write, text);
     } else {
-      health.failed(write, text);
+      health.onWriteFailed(write, text);
     }
   }
 
@@ -162,7 +162,9 @@ public final class FeedWriter {
 
   /** Queues an operation behind the pending writes. */
   public <T> CompletableFuture<T> submit(Operation<T> operation) {
-    return tasks.submit(Task.brief(() -> operation.apply(endpoint.require()))).result();
+    return tasks
+        .submit(CancellableTask.uninterruptible(() -> operation.apply(endpoint.require())))
+        .result();
   }
 
   /** Returns whether a write is in progress or finished within the given time. */

@@ -3,14 +3,14 @@ package io.ssyncd.node.feed;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
-import io.ssyncd.node.base.Task;
-import io.ssyncd.node.clock.RecordsInOwnTime;
+import io.ssyncd.node.clock.LocalTimeTableView;
 import io.ssyncd.node.clock.TimestampRebase;
 import io.ssyncd.node.ingest.FeedIntake;
-import io.ssyncd.node.ingest.Ingest;
+import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -38,23 +38,23 @@ public final class LeaderFeed {
 
   private final LocalFeed local;
   private final LeaderTerm leaderTerm;
-  private final Ingest ingest;
+  private final IngestBatcher ingest;
   private final FeedIntake intake;
   private final TimestampRebase rebase;
   private final NodeLoop loop;
   private final NodeTuning tuning;
-  private final TableView toWrite;
-  private final Runnable changed;
+  private final TableView localTimeTable;
+  private final Runnable onPhaseChange;
   private final Backoff retry;
-  private final Replacements replacements;
-  private final MergedWrites merged;
+  private final ProxyRestartBackoff restartBackoff;
+  private final MergedRecordWriter merged;
 
   private Phase phase = Phase.WAITING;
-  private boolean tried;
+  private boolean writeAttempted;
   private int mismatches;
-  private long writingSince;
-  private boolean telling;
-  private @Nullable Task<?> write;
+  private long writeStartNanos;
+  private boolean rebasingTimestamps;
+  private @Nullable CancellableTask<?> write;
 
   /** The progress of one farm or record kind from the initial write to ingest. */
   enum Phase {
@@ -75,44 +75,45 @@ public final class LeaderFeed {
   /**
    * @param table the replicated state with unconverted timestamps
    * @param rebase the timestamp conversion that all feeds of this term share
-   * @param changed called on the node thread after a phase change that can advance the promotion
+   * @param onPhaseChange called on the node thread after a phase change that can advance the
+   *     promotion
    */
   public LeaderFeed(
       LocalFeed local,
       LeaderTerm leaderTerm,
-      Ingest ingest,
+      IngestBatcher ingest,
       NodeLoop loop,
       NodeTuning tuning,
       TableView table,
       TimestampRebase rebase,
-      Runnable changed) {
+      Runnable onPhaseChange) {
     this.local = local;
     this.leaderTerm = leaderTerm;
     this.ingest = ingest;
     this.loop = loop;
     this.tuning = tuning;
-    this.toWrite = rebase.inOwnTime();
-    this.changed = changed;
-    this.retry = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMost());
-    this.replacements = new Replacements(tuning.sinkRetry());
+    this.localTimeTable = rebase.localTimeView();
+    this.onPhaseChange = onPhaseChange;
+    this.retry = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
+    this.restartBackoff = new ProxyRestartBackoff(tuning.sinkRetry());
     this.intake =
         new FeedIntake(
             local.feed().toString(),
-            local.feed().kind().isProxy() ? table : RecordsInOwnTime.ofLeader(table),
+            local.feed().kind().isProxy() ? table : LocalTimeTableView.ofLeader(table),
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::wake,
-            () -> loop.execute(this::replaced),
+            () -> loop.execute(this::onProxyRestarted),
             ingest::readsLabels);
     this.rebase = rebase;
     this.merged =
-        new MergedWrites(
+        new MergedRecordWriter(
             local,
             leaderTerm,
-            toWrite,
+            localTimeTable,
             loop,
-            new Backoff(tuning.sinkRetry(), tuning.sinkRetryMost()),
-            this::written);
+            new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
+            this::isWritten);
     intake.onUncommitted(local.standby()::requeue);
     ingest.add(intake);
   }
@@ -125,7 +126,7 @@ public final class LeaderFeed {
     return intake;
   }
 
-  MergedWrites merged() {
+  MergedRecordWriter mergedWriter() {
     return merged;
   }
 
@@ -137,15 +138,15 @@ public final class LeaderFeed {
    * Returns whether the first write has succeeded, failed, or run for longer than the given
    * timeout.
    */
-  boolean tried(Duration patience) {
-    return tried
+  boolean isWriteAttemptedOrOverdue(Duration timeout) {
+    return writeAttempted
         || phase == Phase.WRITTEN
         || phase == Phase.INGESTING
-        || phase != Phase.WAITING && System.nanoTime() - writingSince > patience.toNanos();
+        || phase != Phase.WAITING && System.nanoTime() - writeStartNanos > timeout.toNanos();
   }
 
   /** Returns whether the replicated records were written to the sink in this term. */
-  boolean written() {
+  boolean isWritten() {
     return phase == Phase.WRITTEN || phase == Phase.INGESTING;
   }
 
@@ -157,62 +158,64 @@ public final class LeaderFeed {
   /** Starts writing the replicated records to the sink. */
   void write() {
     if (phase == Phase.WAITING) {
-      writingSince = System.nanoTime();
+      writeStartNanos = System.nanoTime();
     }
     phase = Phase.WRITING;
-    Task<List<ScopeReport>> now =
+    CancellableTask<List<ScopeReport>> now =
         local
             .writer()
-            .write(WriteOrder.ofPromotion(toWrite, leaderTerm), FeedWriter.Purpose.PROMOTION);
+            .write(
+                WriteOrder.ofPromotion(localTimeTable, leaderTerm), FeedWriter.Purpose.PROMOTION);
     write = now;
     var unused =
-        now.result().whenComplete((reports, error) -> loop.execute(() -> wrote(now, reports)));
+        now.result()
+            .whenComplete((reports, error) -> loop.execute(() -> onWriteEnded(now, reports)));
   }
 
-  private void wrote(Task<?> which, @Nullable List<ScopeReport> reports) {
+  private void onWriteEnded(CancellableTask<?> which, @Nullable List<ScopeReport> reports) {
     if (which != write || phase != Phase.WRITING) {
       return;
     }
     write = null;
-    tried = true;
+    writeAttempted = true;
     boolean mismatch =
         reports != null && reports.stream().anyMatch(report -> report.mismatched() > 0);
     if (reports == null || mismatch && mismatches++ < MISMATCH_RETRIES) {
-      again();
+      scheduleRetry();
     } else {
       retry.reset();
       phase = Phase.WRITTEN;
       merged.flush();
     }
-    changed.run();
+    onPhaseChange.run();
   }
 
-  private void again() {
+  private void scheduleRetry() {
     phase = Phase.RETRYING;
-    loop.schedule(retry.next(), this::writeAgain);
+    loop.schedule(retry.next(), this::retryWrite);
   }
 
   /** Retries the write, or postpones it again while the leader's lease is expired. */
-  private void writeAgain() {
+  private void retryWrite() {
     if (phase != Phase.RETRYING) {
       return;
     }
     if (leaderTerm.holds()) {
       write();
     } else {
-      again();
+      scheduleRetry();
     }
   }
 
   /** Starts ingesting local changes if the sink has been written and ingest is not running yet. */
-  void start() {
-    if (phase != Phase.WRITTEN || telling || !timesAreOurs()) {
+  void startIngest() {
+    if (phase != Phase.WRITTEN || rebasingTimestamps || !ensureLocalTimestamps()) {
       return;
     }
-    if (local.source().start(intake)) {
+    if (local.sourceStatus().start(intake)) {
       phase = Phase.INGESTING;
     } else {
-      again();
+      scheduleRetry();
     }
   }
 
@@ -220,26 +223,26 @@ public final class LeaderFeed {
    * Returns whether the replicated timestamps use this host's clock. If not, starts converting
    * them.
    */
-  private boolean timesAreOurs() {
-    if (feed().kind().isProxy() || rebase.needless()) {
+  private boolean ensureLocalTimestamps() {
+    if (feed().kind().isProxy() || rebase.adoptLocalClockIfInSync()) {
       return true;
     }
-    telling = true;
+    rebasingTimestamps = true;
     var unused =
         rebase
             .begin()
             .thenRun(
                 () -> {
-                  telling = false;
-                  changed.run();
+                  rebasingTimestamps = false;
+                  onPhaseChange.run();
                 });
     return false;
   }
 
   /** Pauses ingest. Changes that are already queued are still proposed. */
-  void pause() {
+  void pauseIngest() {
     if (phase == Phase.INGESTING) {
-      local.source().stop();
+      local.sourceStatus().stop();
       phase = Phase.WRITTEN;
     }
   }
@@ -250,30 +253,30 @@ public final class LeaderFeed {
    */
   void resync() {
     if (phase == Phase.INGESTING) {
-      local.source().resync();
+      local.sourceStatus().resync();
     }
   }
 
   /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
-  private void replaced() {
+  private void onProxyRestarted() {
     // Also rewrite while ingest is paused, or ingest would later resume from an empty proxy.
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }
-    local.source().stop();
-    local.backlog().lostContents();
+    local.sourceStatus().stop();
+    local.backlog().onContentsLost();
     phase = Phase.RETRYING;
-    Duration pause = replacements.pause(System.nanoTime());
+    Duration pause = restartBackoff.nextDelay(System.nanoTime());
     log.info(
         "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
             + " process.",
         feed());
     CompletableFuture<Void> committed =
         ingest
-            .drained(intake)
-            .completeOnTimeout(null, tuning.drainMost().toMillis(), TimeUnit.MILLISECONDS);
-    var unused = committed.thenRun(() -> loop.schedule(pause, this::writeAgain));
-    changed.run();
+            .whenDrained(intake)
+            .completeOnTimeout(null, tuning.drainTimeout().toMillis(), TimeUnit.MILLISECONDS);
+    var unused = committed.thenRun(() -> loop.schedule(pause, this::retryWrite));
+    onPhaseChange.run();
   }
 
   /**
@@ -283,16 +286,16 @@ public final class LeaderFeed {
    */
   CompletableFuture<Void> stop() {
     if (phase == Phase.INGESTING) {
-      local.source().stop();
+      local.sourceStatus().stop();
     }
     phase = Phase.STOPPED;
     ingest.remove(intake);
-    Task<?> now = write;
+    CancellableTask<?> now = write;
     write = null;
     if (now != null) {
       now.stop();
     }
-    local.health().calledOff();
+    local.health().onPromotionCancelled();
     return now == null
         ? CompletableFuture.completedFuture(null)
         : now.result().handle((reports, error) -> null);

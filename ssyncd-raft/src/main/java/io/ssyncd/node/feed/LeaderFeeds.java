@@ -4,7 +4,7 @@ import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ImportIntake;
-import io.ssyncd.node.ingest.Ingest;
+import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.MergeIntake;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.session.Feed;
@@ -25,33 +25,33 @@ import java.util.function.Function;
  */
 public final class LeaderFeeds {
   private final List<Kind> order;
-  private final Duration patience;
-  private final Ingest ingest;
+  private final Duration kindTimeout;
+  private final IngestBatcher ingest;
   private final MergeIntake merges;
   private final NodeLoop loop;
-  private final Function<LocalFeed, LeaderFeed> appoint;
+  private final Function<LocalFeed, LeaderFeed> feedFactory;
   private final SortedMap<Feed, LeaderFeed> feeds = new TreeMap<>();
-  private int turn;
+  private int currentKindIndex;
 
   /**
    * @param order the record kinds to write, in order; other kinds count as already written
-   * @param patience how long a record kind waits for the preceding one
-   * @param appoint creates the per-term state of a feed
+   * @param kindTimeout how long a record kind waits for the preceding one
+   * @param feedFactory creates the per-term state of a feed
    */
   public LeaderFeeds(
       List<Kind> order,
-      Duration patience,
-      Ingest ingest,
+      Duration kindTimeout,
+      IngestBatcher ingest,
       MergeIntake merges,
       NodeLoop loop,
-      Function<LocalFeed, LeaderFeed> appoint,
+      Function<LocalFeed, LeaderFeed> feedFactory,
       List<LocalFeed> feeds) {
     this.order = order;
-    this.patience = patience;
+    this.kindTimeout = kindTimeout;
     this.ingest = ingest;
     this.merges = merges;
     this.loop = loop;
-    this.appoint = appoint;
+    this.feedFactory = feedFactory;
     feeds.forEach(this::add);
   }
 
@@ -61,7 +61,7 @@ public final class LeaderFeeds {
    */
   public void add(LocalFeed local) {
     if (local.isOpen()) {
-      LeaderFeed feed = appoint.apply(local);
+      LeaderFeed feed = feedFactory.apply(local);
       feeds.put(local.feed(), feed);
       if (!order.contains(local.feed().kind())) {
         feed.skipWrite();
@@ -78,26 +78,27 @@ public final class LeaderFeeds {
   }
 
   /** Starts the writes for each record kind whose preceding kinds have been attempted. */
-  public void writeWhatIsDue() {
-    while (turn < order.size() && triedAll(order.get(turn))) {
-      turn++;
+  public void startDueWrites() {
+    while (currentKindIndex < order.size() && areAllWritesAttempted(order.get(currentKindIndex))) {
+      currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
-      if (feed.phase() == LeaderFeed.Phase.WAITING && order.indexOf(feed.feed().kind()) <= turn) {
+      if (feed.phase() == LeaderFeed.Phase.WAITING
+          && order.indexOf(feed.feed().kind()) <= currentKindIndex) {
         feed.write();
       }
     }
   }
 
-  private boolean triedAll(Kind kind) {
+  private boolean areAllWritesAttempted(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)
-        .allMatch(feed -> feed.tried(patience));
+        .allMatch(feed -> feed.isWriteAttemptedOrOverdue(kindTimeout));
   }
 
   /** Returns whether every sink has been written in this term. */
-  public boolean allWritten() {
-    return feeds.values().stream().allMatch(LeaderFeed::written);
+  public boolean areAllWritten() {
+    return feeds.values().stream().allMatch(LeaderFeed::isWritten);
   }
 
   /** Returns how many records the last writes refused or read back with another value. */
@@ -106,17 +107,17 @@ public final class LeaderFeeds {
   }
 
   /** Returns whether local changes are being ingested from at least one source. */
-  public boolean anyIngesting() {
+  public boolean isAnyIngesting() {
     return feeds.values().stream().anyMatch(feed -> feed.phase() == LeaderFeed.Phase.INGESTING);
   }
 
   /** Starts ingest for every feed whose sink has been written, or pauses ingest for all feeds. */
-  public void ingest(boolean wanted) {
+  public void setIngesting(boolean wanted) {
     for (LeaderFeed feed : feeds.values()) {
       if (wanted) {
-        feed.start();
+        feed.startIngest();
       } else {
-        feed.pause();
+        feed.pauseIngest();
       }
     }
   }
@@ -136,14 +137,14 @@ public final class LeaderFeeds {
    */
   public void resyncRefused(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
-      if (limits.relieved(feed.feed().kind()) && feed.intake().takeRefused()) {
+      if (limits.isBelowLowWatermark(feed.feed().kind()) && feed.intake().getAndClearRefused()) {
         feed.resync();
       }
     }
   }
 
   /** Starts an import of external records. The import ends with this leader's term. */
-  public RecordImport open(String name, TableView table) {
+  public RecordImport openImport(String name, TableView table) {
     return new ImportIntake(name, table, ingest);
   }
 
@@ -156,7 +157,7 @@ public final class LeaderFeeds {
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     boolean full =
         feeds.values().stream()
-            .filter(feed -> feed.merged().isFull())
+            .filter(feed -> feed.mergedWriter().isFull())
             .anyMatch(
                 feed -> records.stream().anyMatch(each -> feed.feed().covers(each.key().scope())));
     if (full) {
@@ -169,7 +170,7 @@ public final class LeaderFeeds {
               if (committed) {
                 feeds.values().stream()
                     .filter(feed -> order.contains(feed.feed().kind()))
-                    .forEach(feed -> feed.merged().add(records));
+                    .forEach(feed -> feed.mergedWriter().add(records));
               }
               return committed;
             },
@@ -179,10 +180,10 @@ public final class LeaderFeeds {
   /**
    * Returns a future that completes when all changes that the sources have reported are committed.
    */
-  public CompletableFuture<Void> committed() {
+  public CompletableFuture<Void> whenCommitted() {
     return CompletableFuture.allOf(
         feeds.values().stream()
-            .map(feed -> ingest.drained(feed.intake()))
+            .map(feed -> ingest.whenDrained(feed.intake()))
             .toArray(CompletableFuture[]::new));
   }
 

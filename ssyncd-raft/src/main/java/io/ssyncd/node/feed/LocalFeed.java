@@ -36,46 +36,46 @@ public final class LocalFeed {
   /**
    * How often the endpoint checks whether Pound or the kernel would reject any replicated records.
    */
-  private static final Duration COMPARE = Duration.ofSeconds(10);
+  private static final Duration COMPATIBILITY_CHECK_INTERVAL = Duration.ofSeconds(10);
 
   /** How long the warning about changes that were too large to replicate stays active. */
-  private static final Duration UNFIT_SHOWN = Duration.ofHours(1);
+  private static final Duration OVERSIZE_WARNING_DURATION = Duration.ofHours(1);
 
   private final Feed feed;
   private final GuardedEndpoint endpoint;
-  private final @Nullable String refusal;
+  private final @Nullable String openError;
   private final FeedCounters counters;
   private final SinkHealth health;
-  private final Backlog backlog;
+  private final SinkBacklog backlog;
   private final FeedSource source;
   private final FeedSink sink;
   private final FeedWriter writer;
   private final FeedReadiness readiness = new FeedReadiness(this);
-  private final Standby standby = new Standby(this);
-  private long comparedNanos = System.nanoTime() - COMPARE.toNanos();
+  private final SourceStandbyController standby = new SourceStandbyController(this);
+  private long comparedNanos = System.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
 
   /**
    * @param endpoint the source and sink; null if they could not be opened
-   * @param refusal the error if the endpoint could not be opened
+   * @param openError the error if the endpoint could not be opened
    * @param timer runs the write timeouts
-   * @param writeMost the timeout of a write, including its time in the queue
+   * @param writeTimeout the timeout of a write, including its time in the queue
    */
   LocalFeed(
       Feed feed,
       @Nullable Endpoint endpoint,
-      @Nullable String refusal,
+      @Nullable String openError,
       NodeLoop timer,
-      Duration writeMost,
+      Duration writeTimeout,
       FeedCounters counters) {
     this.feed = feed;
     this.endpoint = new GuardedEndpoint(feed, endpoint);
-    this.refusal = refusal;
+    this.openError = openError;
     this.counters = counters;
     this.health = new SinkHealth(feed);
-    this.backlog = new Backlog(feed);
+    this.backlog = new SinkBacklog(feed);
     this.source = new FeedSource(feed, this.endpoint, standby, health);
     this.sink = new FeedSink(feed, this.endpoint, health, backlog);
-    this.writer = new FeedWriter(feed, this.endpoint, sink, health, backlog, timer, writeMost);
+    this.writer = new FeedWriter(feed, this.endpoint, sink, health, backlog, timer, writeTimeout);
   }
 
   public Feed feed() {
@@ -91,7 +91,7 @@ public final class LocalFeed {
     return counters;
   }
 
-  public FeedSource source() {
+  public FeedSource sourceStatus() {
     return source;
   }
 
@@ -112,45 +112,45 @@ public final class LocalFeed {
     return readiness;
   }
 
-  Backlog backlog() {
+  SinkBacklog backlog() {
     return backlog;
   }
 
-  public Standby standby() {
+  public SourceStandbyController standby() {
     return standby;
   }
 
   /**
-   * Runs a non-blocking query on the endpoint. Returns {@code otherwise} if the endpoint is not
-   * open or throws an exception, which is logged.
+   * Runs a non-blocking query on the endpoint. Returns {@code fallback} if the endpoint is not open
+   * or throws an exception, which is logged.
    */
-  public <T> T ask(Function<Endpoint, T> question, T otherwise) {
-    return endpoint.query(question, otherwise);
+  public <T> T queryEndpoint(Function<Endpoint, T> query, T fallback) {
+    return endpoint.query(query, fallback);
   }
 
   /** Runs a non-blocking action on the endpoint if it is open, and logs any exception. */
-  public void tell(Consumer<Endpoint> what) {
-    endpoint.invoke(what);
+  public void invokeEndpoint(Consumer<Endpoint> action) {
+    endpoint.invoke(action);
   }
 
   /** Returns a warning if Pound or the kernel would reject the replicated records, or null. */
-  @Nullable Warning unprepared() {
-    return ask(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
+  @Nullable Warning incompatibilityWarning() {
+    return queryEndpoint(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
   }
 
   public Map<String, Boolean> optionalParts() {
-    return ask(Endpoint::optionalParts, Map.of());
+    return queryEndpoint(Endpoint::optionalParts, Map.of());
   }
 
   /**
    * Clears obsolete write warnings, and periodically checks whether the endpoint would reject any
    * replicated records.
    */
-  public void review(TableView table, long nowNanos) {
+  public void recheckHealth(TableView table, long nowNanos) {
     sink.clearResolvedProblems(table, nowNanos);
-    if (nowNanos - comparedNanos >= COMPARE.toNanos()) {
+    if (nowNanos - comparedNanos >= COMPATIBILITY_CHECK_INTERVAL.toNanos()) {
       comparedNanos = nowNanos;
-      tell(end -> end.compare(table));
+      invokeEndpoint(end -> end.compare(table));
     }
   }
 
@@ -159,22 +159,22 @@ public final class LocalFeed {
     if (!endpoint.isOpen()) {
       return List.of(
           WarningCatalogue.FEED_REFUSED.with(
-              "Replication of " + feed + " cannot be started on this host: " + refusal));
+              "Replication of " + feed + " cannot be started on this host: " + openError));
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.warning()).forEach(all::add);
-    if (counters.unfitWithin(UNFIT_SHOWN, System.nanoTime())) {
+    if (counters.hadOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
       all.add(
           WarningCatalogue.UNFIT_CHANGES.with(
               feed
                   + ": "
-                  + counters.unfitChanges()
+                  + counters.oversizedChanges()
                   + " changes were too large for a log entry and were not replicated."));
     }
     all.addAll(source.status().warnings());
     Stream.concat(
-            ask(end -> end.sink().warnings(), List.<Warning>of()).stream(),
-            Stream.ofNullable(unprepared()))
+            queryEndpoint(end -> end.sink().warnings(), List.<Warning>of()).stream(),
+            Stream.ofNullable(incompatibilityWarning()))
         .filter(warning -> !all.contains(warning))
         .forEach(all::add);
     return all;
@@ -189,9 +189,10 @@ public final class LocalFeed {
         now.connected(),
         now.events(),
         now.malformed(),
-        ask(end -> end.source().notAdopted(), 0L),
+        queryEndpoint(end -> end.source().notAdopted(), 0L),
         Stream.concat(
-                ask(Endpoint::figures, List.<Figure>of()).stream(), standby.figures().stream())
+                queryEndpoint(Endpoint::figures, List.<Figure>of()).stream(),
+                standby.metrics().stream())
             .toList(),
         health.status());
   }

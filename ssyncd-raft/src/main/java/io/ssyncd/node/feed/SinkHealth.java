@@ -4,8 +4,8 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.Subjects;
 import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningSubjects;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -29,7 +29,7 @@ public final class SinkHealth {
   /**
    * How often the replicated records are scanned to see whether an incomplete write still matters.
    */
-  private static final Duration REVIEW = Duration.ofSeconds(10);
+  private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
   private static final Logger log = LoggerFactory.getLogger(SinkHealth.class);
 
@@ -45,7 +45,7 @@ public final class SinkHealth {
   private List<ScopeReport> reports = List.of();
 
   /** The error of the last failed or aborted write; null if a write has completed since. */
-  private @Nullable String why;
+  private @Nullable String lastError;
 
   /** The refusal reasons that were last logged; empty after a write without refusals. */
   private Set<String> loggedReasons = Set.of();
@@ -54,15 +54,15 @@ public final class SinkHealth {
   private long failures;
 
   /** The running promotion write, or null. While it runs, other writes do not change the state. */
-  private @Nullable Object promotion;
+  private @Nullable Object promotionWrite;
 
-  private long reviewedNanos = System.nanoTime() - REVIEW.toNanos();
+  private long reviewedNanos = System.nanoTime() - RECHECK_INTERVAL.toNanos();
 
   SinkHealth(Feed feed) {
     this.feed = feed;
   }
 
-  private void become(SinkState next) {
+  private void transitionTo(SinkState next) {
     if (next == SinkState.VERIFIED) {
       loggedReasons = Set.of();
     }
@@ -72,40 +72,40 @@ public final class SinkHealth {
     }
   }
 
-  private void become(SinkState next, @Nullable Object by) {
-    if (promotion == null || promotion == by) {
-      promotion = null;
-      become(next);
+  private void transitionTo(SinkState next, @Nullable Object writeToken) {
+    if (promotionWrite == null || promotionWrite == writeToken) {
+      promotionWrite = null;
+      transitionTo(next);
     }
   }
 
-  synchronized void writing(Object by) {
-    promotion = by;
-    become(SinkState.WRITING);
+  synchronized void onPromotionWriteStarted(Object writeToken) {
+    promotionWrite = writeToken;
+    transitionTo(SinkState.WRITING);
   }
 
   /** Stops tracking the promotion's write, and resets the state if it is still WRITING. */
-  synchronized void calledOff() {
-    promotion = null;
-    forget(SinkState.WRITING);
+  synchronized void onPromotionCancelled() {
+    promotionWrite = null;
+    resetIfInState(SinkState.WRITING);
   }
 
   /**
    * Records a completed write.
    *
-   * @param whole whether the write covered all tables; if not, the other tables keep their earlier
-   *     reports
+   * @param fullWrite whether the write covered all tables; if not, the other tables keep their
+   *     earlier reports
    */
-  synchronized void written(Object by, List<ScopeReport> now, boolean whole) {
-    if (!whole && state != SinkState.PARTIAL && state != SinkState.VERIFIED) {
+  synchronized void onWriteCompleted(Object writeToken, List<ScopeReport> now, boolean fullWrite) {
+    if (!fullWrite && state != SinkState.PARTIAL && state != SinkState.VERIFIED) {
       return;
     }
-    reports = whole ? now : merged(now);
+    reports = fullWrite ? now : mergeReports(now);
     lastWrite = Instant.now();
-    why = null;
+    lastError = null;
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
-    become(complete ? SinkState.VERIFIED : SinkState.PARTIAL, by);
+    transitionTo(complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
     logRefusals();
   }
 
@@ -130,7 +130,7 @@ public final class SinkHealth {
       log.warn(
           "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
               + " Run ssyncdctl write all --dry-run for details.",
-          Subjects.of(feed),
+          WarningSubjects.of(feed),
           count,
           count == 1 ? "record" : "records",
           String.join(", ", reasons));
@@ -144,11 +144,11 @@ public final class SinkHealth {
   }
 
   /** Returns whether the error differs from that of the last failed write. */
-  synchronized boolean isNews(String because) {
-    return !because.equals(why);
+  synchronized boolean isNewError(String error) {
+    return !error.equals(lastError);
   }
 
-  private List<ScopeReport> merged(List<ScopeReport> now) {
+  private List<ScopeReport> mergeReports(List<ScopeReport> now) {
     SortedMap<Scope, ScopeReport> all = new TreeMap<>();
     reports.forEach(each -> all.put(each.scope(), each));
     now.forEach(each -> all.put(each.scope(), each));
@@ -156,20 +156,20 @@ public final class SinkHealth {
   }
 
   /** Records that a write, or the start of ingest after it, failed and will be retried. */
-  synchronized void failed(Object by, String because) {
-    endedEarly(by, because);
-    become(SinkState.FAILED, by);
+  synchronized void onWriteFailed(Object writeToken, String error) {
+    onWriteAborted(writeToken, error);
+    transitionTo(SinkState.FAILED, writeToken);
   }
 
   /**
    * Records a write that ended early, without entering the FAILED state. If it was the promotion's
    * write, other writes may change the state again, because the promotion may not retry soon.
    */
-  synchronized void endedEarly(Object by, String because) {
-    why = because;
+  synchronized void onWriteAborted(Object writeToken, String error) {
+    lastError = error;
     failures++;
-    if (promotion == by) {
-      calledOff();
+    if (promotionWrite == writeToken) {
+      onPromotionCancelled();
     }
   }
 
@@ -177,9 +177,9 @@ public final class SinkHealth {
    * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
    * example after a proxy restart or while standby sync is paused.
    */
-  public synchronized void forget(SinkState what) {
+  public synchronized void resetIfInState(SinkState what) {
     if (state == what) {
-      become(SinkState.IDLE);
+      transitionTo(SinkState.IDLE);
     }
   }
 
@@ -187,9 +187,9 @@ public final class SinkHealth {
    * Changes the state from PARTIAL to VERIFIED once all affected records have been deleted, have
    * expired or were updated by clients.
    *
-   * @param isOver tests whether the failures in a report are obsolete
+   * @param isResolved tests whether the failures in a report are obsolete
    */
-  void review(TableView table, long nowNanos, Predicate<ScopeReport> isOver) {
+  void clearIfResolved(TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
     NodeStatus.SinkStatus now = status();
     Instant written = now.lastWrite();
     if (!now.state().equals(SinkState.PARTIAL.name()) || written == null) {
@@ -197,12 +197,12 @@ public final class SinkHealth {
     }
     List<Scope> lacking =
         now.lastReports().stream()
-            .filter(report -> !report.complete() && !isOver.test(report))
+            .filter(report -> !report.complete() && !isResolved.test(report))
             .map(ScopeReport::scope)
             .filter(table.counts()::containsKey)
             .toList();
     if (!lacking.isEmpty()) {
-      if (nowNanos - reviewedNanos < REVIEW.toNanos()) {
+      if (nowNanos - reviewedNanos < RECHECK_INTERVAL.toNanos()) {
         return;
       }
       reviewedNanos = nowNanos;
@@ -214,10 +214,9 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              .equals(
-                  now)) { // The status is unchanged, so no other write has finished during the
-                          // scan.
-        become(SinkState.VERIFIED);
+              .equals(now)) { // The status is unchanged, so no other write has finished during the
+        // scan.
+        transitionTo(SinkState.VERIFIED);
       }
     }
   }
@@ -226,7 +225,7 @@ public final class SinkHealth {
   synchronized @Nullable Warning warning() {
     if (state == SinkState.FAILED) {
       return WarningCatalogue.SINK_FAILED.with(
-          "The records of " + feed + " could not be restored on this host: " + why);
+          "The records of " + feed + " could not be restored on this host: " + lastError);
     }
     return state != SinkState.PARTIAL
         ? null
@@ -247,7 +246,7 @@ public final class SinkHealth {
   /**
    * Describes the records that the last write failed to restore, or returns null if there are none.
    */
-  public synchronized @Nullable String missing() {
+  public synchronized @Nullable String describeMissingRecords() {
     SortedMap<String, Long> missing =
         state == SinkState.VERIFIED ? new TreeMap<>() : missingByReason();
     long count = missing.values().stream().mapToLong(Long::longValue).sum();
@@ -264,7 +263,7 @@ public final class SinkHealth {
    * Describes the records that the last write could not restore for a host-specific reason, or
    * returns null. Ignores a full kernel table, which the endpoint reports separately.
    */
-  synchronized @Nullable String rejected() {
+  synchronized @Nullable String describeRejectedRecords() {
     if (state != SinkState.PARTIAL) {
       return null;
     }
@@ -285,6 +284,6 @@ public final class SinkHealth {
 
   synchronized NodeStatus.SinkStatus status() {
     return new NodeStatus.SinkStatus(
-        state.name(), since, lastWrite, reports, why, writes, failures);
+        state.name(), since, lastWrite, reports, lastError, writes, failures);
   }
 }

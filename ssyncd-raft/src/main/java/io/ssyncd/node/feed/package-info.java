@@ -1,7 +1,7 @@
 /**
  * Connects the replicated state to the local Pound proxies and kernel tables, on the leader and on
  * followers. A feed is one farm, or the group of all tables or all maps. Internal API. Start with
- * {@link Feeds}.
+ * {@link LocalFeedRegistry}.
  *
  * <p>A follower writes changed records about once per second (standby sync). Once per minute, it
  * also compares its Pound and kernel with the replicated records that have not changed. If its

@@ -32,8 +32,8 @@ public final class Histories {
 
   private final ReplicatedLog log;
   private final Aliases aliases;
-  private final Semaphore places = new Semaphore(1 + MAX_WAITING);
-  private final Semaphore reading = new Semaphore(1, true);
+  private final Semaphore admissionPermits = new Semaphore(1 + MAX_WAITING);
+  private final Semaphore scanLock = new Semaphore(1, true);
 
   /** Creates a reader that treats every key as a separate record. */
   public Histories(ReplicatedLog log) {
@@ -49,30 +49,35 @@ public final class Histories {
   /**
    * Scans the Raft log for changes to the matching records. Blocks.
    *
-   * @param who selects the records by key
-   * @param held the matching keys that are currently in the replicated state
-   * @param mostChanges how many of the newest changes to report per record, up to {@link
+   * @param keyFilter selects the records by key
+   * @param currentKeys the matching keys that are currently in the replicated state
+   * @param maxChanges how many of the newest changes to report per record, up to {@link
    *     #MAX_CHANGES}
    * @throws LogUnavailableException if the log is not running or too many queries are waiting
    */
-  public LogHistory read(Predicate<SessionKey> who, Collection<SessionKey> held, int mostChanges)
+  public LogHistory read(
+      Predicate<SessionKey> keyFilter, Collection<SessionKey> currentKeys, int maxChanges)
       throws LogUnavailableException, InterruptedException {
-    if (!places.tryAcquire()) {
+    if (!admissionPermits.tryAcquire()) {
       throw new LogUnavailableException(
           "Other history queries are already reading the Raft log. Retry later.");
     }
     try {
-      reading.acquire();
+      scanLock.acquire();
       try (LogCursor cursor = log.read()) {
         return read(
             cursor,
             new HistoryScan(
-                who, aliases, held, MAX_RECORDS, Math.max(1, Math.min(mostChanges, MAX_CHANGES))));
+                keyFilter,
+                aliases,
+                currentKeys,
+                MAX_RECORDS,
+                Math.max(1, Math.min(maxChanges, MAX_CHANGES))));
       } finally {
-        reading.release();
+        scanLock.release();
       }
     } finally {
-      places.release();
+      admissionPermits.release();
     }
   }
 
@@ -82,14 +87,15 @@ public final class Histories {
     long from = 1;
     long next = 1;
     while (true) {
-      LogSlice slice = next(cursor);
+      LogSlice slice = readNextSlice(cursor);
       if (slice.begin() != next) {
         from = slice.begin();
-        scan.begin(from);
+        scan.restartAt(from);
       }
       for (LoggedEntry entry : slice.entries()) {
         try {
-          scan.entry(entry.index(), entry.atMs(), EntryCodec.decode(entry.entry(), interner));
+          scan.processEntry(
+              entry.index(), entry.atMs(), EntryCodec.decode(entry.entry(), interner));
         } catch (MalformedEntryException e) {
           // The state machine also skipped this malformed entry, and has already logged it.
           continue;
@@ -97,12 +103,12 @@ public final class Histories {
       }
       next = slice.next();
       if (slice.end()) {
-        return new LogHistory(from, next - 1, scan.end(), scan.more());
+        return new LogHistory(from, next - 1, scan.finish(), scan.isTruncated());
       }
     }
   }
 
-  private static LogSlice next(LogCursor cursor)
+  private static LogSlice readNextSlice(LogCursor cursor)
       throws LogUnavailableException, InterruptedException {
     try {
       return cursor.next().get();

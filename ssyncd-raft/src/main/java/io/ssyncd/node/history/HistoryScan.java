@@ -18,18 +18,18 @@ import org.jspecify.annotations.Nullable;
 
 /** Replays Raft log entries in order and collects the changes to selected records. */
 final class HistoryScan {
-  private final Predicate<SessionKey> who;
+  private final Predicate<SessionKey> keyFilter;
   private final Aliases aliases;
-  private final int mostRecords;
-  private final int mostChanges;
-  private final Collection<SessionKey> held;
+  private final int maxRecords;
+  private final int maxChanges;
+  private final Collection<SessionKey> currentKeys;
 
   /** The change history of each matching record, by canonical key. */
-  private final Map<SessionKey, RecordTrack> tracks = new LinkedHashMap<>();
+  private final Map<SessionKey, RecordHistoryBuilder> tracks = new LinkedHashMap<>();
 
-  private Fence fence = new Fence(1);
-  private boolean whole = true;
-  private boolean more;
+  private LogReplayFilter replayFilter = new LogReplayFilter(1);
+  private boolean logComplete = true;
+  private boolean truncated;
 
   /** The matching records read so far from a snapshot restore; null outside a restore. */
   private @Nullable Map<SessionKey, SessionRecord> restoring;
@@ -37,121 +37,121 @@ final class HistoryScan {
   private @Nullable UUID restore;
 
   /**
-   * @param who selects the records by key
-   * @param held the matching keys that are currently in the replicated state
+   * @param keyFilter selects the records by key
+   * @param currentKeys the matching keys that are currently in the replicated state
    */
   HistoryScan(
-      Predicate<SessionKey> who,
+      Predicate<SessionKey> keyFilter,
       Aliases aliases,
-      Collection<SessionKey> held,
-      int mostRecords,
-      int mostChanges) {
-    this.who = who;
+      Collection<SessionKey> currentKeys,
+      int maxRecords,
+      int maxChanges) {
+    this.keyFilter = keyFilter;
     this.aliases = aliases;
-    this.held = held;
-    this.mostRecords = mostRecords;
-    this.mostChanges = mostChanges;
-    begin(1);
+    this.currentKeys = currentKeys;
+    this.maxRecords = maxRecords;
+    this.maxChanges = maxChanges;
+    restartAt(1);
   }
 
   /**
    * Discards all collected changes and restarts the scan, because the available log begins at
    * {@code index}.
    */
-  void begin(long index) {
-    fence = new Fence(index);
-    whole = index <= 1;
-    more = false;
+  void restartAt(long index) {
+    replayFilter = new LogReplayFilter(index);
+    logComplete = index <= 1;
+    truncated = false;
     restoring = null;
-    forget();
+    resetTracks();
   }
 
-  private void forget() {
+  private void resetTracks() {
     tracks.clear();
-    for (SessionKey key : held) {
-      RecordTrack track = track(key);
+    for (SessionKey key : currentKeys) {
+      RecordHistoryBuilder track = trackFor(key);
       if (track != null) {
-        track.isHeldBy(key);
+        track.addCurrentKey(key);
       }
     }
   }
 
-  void entry(long index, long atMs, Entry entry) {
+  void processEntry(long index, long atMs, Entry entry) {
     if (entry instanceof Entry.Batch batch) {
-      batch(index, atMs, batch);
+      processBatch(index, atMs, batch);
     } else if (entry instanceof Entry.Open open) {
-      if (fence.passes(open.request())) {
-        fence.opened(index, open.ingester());
+      if (replayFilter.accept(open.request())) {
+        replayFilter.startEpoch(index, open.ingester());
       }
     } else if (entry instanceof Entry.Command command) {
-      if (fence.passes(command.request())
+      if (replayFilter.accept(command.request())
           && command.operation() instanceof Entry.Operation.Clear clear) {
-        clear(index, atMs, clear.kind(), clear.scope());
+        processClear(index, atMs, clear.kind(), clear.scope());
       }
     } else if (entry instanceof Entry.Restore step) {
-      restore(index, atMs, step);
+      processRestoreStep(index, atMs, step);
     } else if (entry instanceof Entry.Purge purge) {
       for (Mutation mutation : purge.deletes()) {
         if (mutation instanceof Mutation.Delete delete) {
-          note(delete.key(), new RecordChange(index, atMs, RecordChange.What.DELETE, null));
+          recordChange(delete.key(), new RecordChange(index, atMs, RecordChange.What.DELETE, null));
         }
       }
     }
   }
 
-  private void batch(long index, long atMs, Entry.Batch batch) {
-    if (fence.refutes(batch)) {
-      forget();
+  private void processBatch(long index, long atMs, Entry.Batch batch) {
+    if (replayFilter.discardAssumedEpochIfStale(batch)) {
+      resetTracks();
     }
-    if (!fence.passes(batch)) {
+    if (!replayFilter.accept(batch)) {
       return;
     }
     for (Mutation mutation : batch.mutations()) {
       if (mutation instanceof Mutation.Put put) {
         SessionRecord record = put.session();
-        note(record.key(), new RecordChange(index, atMs, RecordChange.What.PUT, record));
+        recordChange(record.key(), new RecordChange(index, atMs, RecordChange.What.PUT, record));
       } else if (mutation instanceof Mutation.Delete delete) {
-        note(delete.key(), new RecordChange(index, atMs, RecordChange.What.DELETE, null));
+        recordChange(delete.key(), new RecordChange(index, atMs, RecordChange.What.DELETE, null));
       } else {
-        clear(index, atMs, mutation.scope().kind(), mutation.scope());
+        processClear(index, atMs, mutation.scope().kind(), mutation.scope());
       }
     }
   }
 
-  private void note(SessionKey key, RecordChange change) {
-    if (who.test(key)) {
-      RecordTrack track = track(key);
+  private void recordChange(SessionKey key, RecordChange change) {
+    if (keyFilter.test(key)) {
+      RecordHistoryBuilder track = trackFor(key);
       if (track != null) {
-        track.changed(key, change);
+        track.addChange(key, change);
       }
     }
   }
 
-  private @Nullable RecordTrack track(SessionKey key) {
+  private @Nullable RecordHistoryBuilder trackFor(SessionKey key) {
     SessionKey common = aliases.key(key);
-    RecordTrack track = tracks.get(common);
+    RecordHistoryBuilder track = tracks.get(common);
     if (track == null) {
-      if (tracks.size() >= mostRecords) {
-        more = true;
+      if (tracks.size() >= maxRecords) {
+        truncated = true;
         return null;
       }
-      track = new RecordTrack(key, aliases, mostChanges, whole);
+      track = new RecordHistoryBuilder(key, aliases, maxChanges, logComplete);
       tracks.put(common, track);
     }
     return track;
   }
 
-  private void clear(long index, long atMs, Kind kind, @Nullable Scope scope) {
+  private void processClear(long index, long atMs, Kind kind, @Nullable Scope scope) {
     tracks.forEach(
         (key, track) -> {
           Scope its = key.scope();
           if (its.kind() == kind && (scope == null || scope.equals(its))) {
-            track.replaced(new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
+            track.addBulkChange(new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
           }
         });
   }
 
-  private void restore(long index, long atMs, Entry.Restore entry) {
+  private void processRestoreStep(long index, long atMs, Entry.Restore entry) {
     Entry.RestoreStep step = entry.step();
     if (step instanceof Entry.RestoreStep.Begin) {
       if (!entry.request().equals(restore)) {
@@ -160,23 +160,23 @@ final class HistoryScan {
       }
       return;
     }
-    Map<SessionKey, SessionRecord> brought = restoring;
-    if (brought == null || !entry.request().equals(restore)) {
+    Map<SessionKey, SessionRecord> restoredRecords = restoring;
+    if (restoredRecords == null || !entry.request().equals(restore)) {
       return; // Entries of a restore that began before the log's first index, or that was
-              // superseded, were
+      // superseded, were
       // skipped above.
     }
     if (step instanceof Entry.RestoreStep.Part part) {
       for (Mutation mutation : part.records()) {
-        if (mutation instanceof Mutation.Put put && who.test(put.session().key())) {
-          brought.put(aliases.key(put.session().key()), put.session());
+        if (mutation instanceof Mutation.Put put && keyFilter.test(put.session().key())) {
+          restoredRecords.put(aliases.key(put.session().key()), put.session());
         }
       }
       return;
     }
     restoring = null;
     if (step instanceof Entry.RestoreStep.End) {
-      restored(index, atMs, brought);
+      finishRestore(index, atMs, restoredRecords);
     }
   }
 
@@ -184,25 +184,26 @@ final class HistoryScan {
    * Adds the restored values to the histories. The real restore keeps records that changed after
    * the save, but the log alone does not show which.
    */
-  private void restored(long index, long atMs, Map<SessionKey, SessionRecord> brought) {
-    fence.opened(index, null);
-    brought.values().forEach(saved -> track(saved.key()));
+  private void finishRestore(
+      long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {
+    replayFilter.startEpoch(index, null);
+    restoredRecords.values().forEach(saved -> trackFor(saved.key()));
     tracks.forEach(
         (key, track) -> {
-          SessionRecord saved = brought.get(key);
-          if (saved != null || track.now() != null) {
-            track.replaced(new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
+          SessionRecord saved = restoredRecords.get(key);
+          if (saved != null || track.currentValue() != null) {
+            track.addBulkChange(new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }
         });
   }
 
-  boolean more() {
-    return more;
+  boolean isTruncated() {
+    return truncated;
   }
 
-  List<RecordHistory> end() {
+  List<RecordHistory> finish() {
     List<RecordHistory> all = new ArrayList<>();
-    tracks.values().forEach(track -> all.addAll(track.end()));
+    tracks.values().forEach(track -> all.addAll(track.build()));
     return all;
   }
 }

@@ -10,32 +10,32 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class FeedCounters {
   private final AtomicLong overflows = new AtomicLong();
   private final AtomicLong late = new AtomicLong();
-  private final AtomicLong unfit = new AtomicLong();
+  private final AtomicLong oversized = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
   private volatile int depth;
-  private volatile long unfitNanos;
+  private volatile long lastOversizedNanos;
 
-  void overflow() {
+  void countOverflow() {
     overflows.incrementAndGet();
   }
 
   /** Counts a change that arrived after the leader's term had ended. */
-  void late() {
+  void countLateChange() {
     late.incrementAndGet();
   }
 
   /** Counts a change that was dropped because it does not fit into a log entry. */
-  void unfit() {
-    unfitNanos = System.nanoTime();
-    unfit.incrementAndGet();
+  void countOversizedChange() {
+    lastOversizedNanos = System.nanoTime();
+    oversized.incrementAndGet();
   }
 
   /** Counts a record that was rejected, for example by a record limit. */
-  void refused() {
+  void countRefusedRecord() {
     refused.incrementAndGet();
   }
 
-  void depth(int waiting) {
+  void setDepth(int waiting) {
     depth = waiting;
   }
 
@@ -51,13 +51,13 @@ public final class FeedCounters {
     return late.get();
   }
 
-  public long unfitChanges() {
-    return unfit.get();
+  public long oversizedChanges() {
+    return oversized.get();
   }
 
   /** Returns whether a change was dropped as too large within the given time. */
-  public boolean unfitWithin(Duration time, long nowNanos) {
-    return unfit.get() > 0 && nowNanos - unfitNanos < time.toNanos();
+  public boolean hadOversizedChangeWithin(Duration time, long nowNanos) {
+    return oversized.get() > 0 && nowNanos - lastOversizedNanos < time.toNanos();
   }
 
   long refusedRecords() {

@@ -39,33 +39,33 @@ public final class FeedIntake implements Intake {
    */
   static final long MAX_BYTES = 96L * 1024 * 1024;
 
-  private static final int CAUGHT_UP = MAX_KEYS / 8;
-  private static final int OVERHEAD = 160;
+  private static final int RESYNC_THRESHOLD = MAX_KEYS / 8;
+  private static final int ENTRY_OVERHEAD_BYTES = 160;
   private static final Logger log = LoggerFactory.getLogger(FeedIntake.class);
 
   private final String name;
   private final TableView table;
   private final int maxKeys;
   private final FeedCounters counters;
-  private final Runnable wake;
+  private final Runnable onChangeQueued;
   private final Runnable onReplaced;
   private final BooleanSupplier readsLabels;
 
-  private final Map<Object, Mutation> waiting = new LinkedHashMap<>();
+  private final Map<Object, Mutation> pending = new LinkedHashMap<>();
 
   /** The changes from this queue that are in the batch awaiting its commit. */
   private final List<Mutation> inFlight = new ArrayList<>();
 
-  private Predicate<SessionRecord> admitted = record -> true;
+  private Predicate<SessionRecord> admissionFilter = record -> true;
   private Consumer<SessionRecord> uncommitted = record -> {};
   private long bytes;
-  private boolean dropped;
+  private boolean overflowed;
   private boolean refused;
   private boolean closed;
 
   /**
    * @param name the source's name, for log messages
-   * @param wake called on the source's thread after a change is queued
+   * @param onChangeQueued called on the source's thread after a change is queued
    * @param onReplaced called on the source's thread when the proxy has restarted
    * @param readsLabels see {@link Intake#readsLabels}
    */
@@ -74,22 +74,22 @@ public final class FeedIntake implements Intake {
       TableView table,
       int maxKeys,
       FeedCounters counters,
-      Runnable wake,
+      Runnable onChangeQueued,
       Runnable onReplaced,
       BooleanSupplier readsLabels) {
     this.name = name;
     this.table = table;
     this.maxKeys = maxKeys;
     this.counters = counters;
-    this.wake = wake;
+    this.onChangeQueued = onChangeQueued;
     this.onReplaced = onReplaced;
     this.readsLabels = readsLabels;
   }
 
   /** Skips the records that fail a test at the moment they would enter a batch. */
-  void admitOnly(Predicate<SessionRecord> test) {
-    synchronized (waiting) {
-      admitted = test;
+  void setAdmissionFilter(Predicate<SessionRecord> test) {
+    synchronized (pending) {
+      admissionFilter = test;
     }
   }
 
@@ -98,15 +98,15 @@ public final class FeedIntake implements Intake {
    * any records offered later. The callback must not block.
    */
   public void onUncommitted(Consumer<SessionRecord> receiver) {
-    synchronized (waiting) {
+    synchronized (pending) {
       uncommitted = receiver;
     }
   }
 
   /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
   boolean offerUnlessOlder(Mutation.Put put) {
-    synchronized (waiting) {
-      return (waiting.get(keyOf(put)) instanceof Mutation.Put queued
+    synchronized (pending) {
+      return (pending.get(keyOf(put)) instanceof Mutation.Put queued
               && queued.session().usedMs() >= put.session().usedMs())
           || offer(put);
     }
@@ -114,42 +114,42 @@ public final class FeedIntake implements Intake {
 
   @Override
   public boolean offer(Mutation mutation) {
-    synchronized (waiting) {
+    synchronized (pending) {
       if (closed) {
-        counters.late();
+        counters.countLateChange();
         if (mutation instanceof Mutation.Put put) {
           uncommitted.accept(put.session());
         }
         return true;
       }
       if (mutation instanceof Mutation.ClearScope clear) {
-        forget(clear.scope());
+        dropPendingChanges(clear.scope());
       }
       Object key = keyOf(mutation);
-      Mutation before = waiting.get(key);
-      int longer = weight(mutation) - (before == null ? 0 : weight(before));
-      boolean tooMany = before == null && waiting.size() >= maxKeys;
-      if (tooMany || longer > 0 && bytes + longer > MAX_BYTES) {
-        overflow();
+      Mutation before = pending.get(key);
+      int addedBytes = estimateBytes(mutation) - (before == null ? 0 : estimateBytes(before));
+      boolean tooMany = before == null && pending.size() >= maxKeys;
+      if (tooMany || addedBytes > 0 && bytes + addedBytes > MAX_BYTES) {
+        recordOverflow();
         return false;
       }
-      waiting.put(key, mutation);
-      bytes += longer;
-      counters.depth(waiting.size());
+      pending.put(key, mutation);
+      bytes += addedBytes;
+      counters.setDepth(pending.size());
     }
-    wake.run();
+    onChangeQueued.run();
     return true;
   }
 
-  private void overflow() {
-    if (!dropped) {
-      dropped = true;
-      counters.overflow();
+  private void recordOverflow() {
+    if (!overflowed) {
+      overflowed = true;
+      counters.countOverflow();
       log.warn(
           "{}: The ingest queue is full ({} changes). New changes are dropped until it drains, and"
               + " a full resync follows.",
           name,
-          waiting.size());
+          pending.size());
     }
   }
 
@@ -175,20 +175,20 @@ public final class FeedIntake implements Intake {
    * @param readable tests whether every member supports a record kind; other kinds stay queued
    * @return whether any change was moved
    */
-  boolean take(BatchBuilder batch, TableLimits limits, Predicate<Kind> readable) {
-    synchronized (waiting) {
+  boolean drainInto(BatchBuilder batch, TableLimits limits, Predicate<Kind> readable) {
+    synchronized (pending) {
       boolean moved = false;
-      for (Iterator<Mutation> next = waiting.values().iterator(); next.hasNext(); ) {
+      for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
         Mutation mutation = next.next();
         if (!readable.test(kindOf(mutation))) {
           break; // An unsupported kind stops the loop above, because all changes from one source
-                 // have the
+          // have the
           // same kind.
         }
-        if (!(mutation instanceof Mutation.Put put) || admitted.test(put.session())) {
-          if (!limits.admits(mutation)) {
+        if (!(mutation instanceof Mutation.Put put) || admissionFilter.test(put.session())) {
+          if (!limits.tryAdmit(mutation)) {
             refused = true;
-            counters.refused();
+            counters.countRefusedRecord();
           } else if (add(batch, mutation)) {
             moved = true;
             inFlight.add(mutation);
@@ -197,16 +197,16 @@ public final class FeedIntake implements Intake {
           }
         }
         next.remove();
-        bytes -= weight(mutation);
+        bytes -= estimateBytes(mutation);
       }
-      counters.depth(waiting.size());
+      counters.setDepth(pending.size());
       return moved;
     }
   }
 
   /** Forgets the in-flight changes. Called after their batch was committed. */
-  void committed() {
-    synchronized (waiting) {
+  void onBatchCommitted() {
+    synchronized (pending) {
       inFlight.clear();
     }
   }
@@ -219,26 +219,26 @@ public final class FeedIntake implements Intake {
     try {
       return batch.add(mutation);
     } catch (IllegalArgumentException e) {
-      counters.unfit();
+      counters.countOversizedChange();
       log.error("{}: A change cannot be encoded and is not replicated: {}", name, e.getMessage());
       return true;
     }
   }
 
   /** Returns true once after each overflow, when the queue has drained enough for a resync. */
-  boolean hasRoomAgain() {
-    synchronized (waiting) {
+  boolean pollOverflowRecovered() {
+    synchronized (pending) {
       boolean caughtUp =
-          waiting.size() <= Math.min(CAUGHT_UP, maxKeys / 2) && bytes <= MAX_BYTES / 2;
-      boolean room = dropped && !closed && caughtUp;
-      dropped &= !room;
+          pending.size() <= Math.min(RESYNC_THRESHOLD, maxKeys / 2) && bytes <= MAX_BYTES / 2;
+      boolean room = overflowed && !closed && caughtUp;
+      overflowed &= !room;
       return room;
     }
   }
 
   /** Returns whether a record limit has rejected any record since the previous call. */
-  public boolean takeRefused() {
-    synchronized (waiting) {
+  public boolean getAndClearRefused() {
+    synchronized (pending) {
       boolean was = refused;
       refused = false;
       return was;
@@ -246,8 +246,8 @@ public final class FeedIntake implements Intake {
   }
 
   boolean isEmpty() {
-    synchronized (waiting) {
-      return waiting.isEmpty();
+    synchronized (pending) {
+      return pending.isEmpty();
     }
   }
 
@@ -256,13 +256,13 @@ public final class FeedIntake implements Intake {
    * or replication is stopped.
    */
   void close() {
-    synchronized (waiting) {
+    synchronized (pending) {
       closed = true;
       releaseUncommitted();
       inFlight.clear();
-      waiting.clear();
+      pending.clear();
       bytes = 0;
-      counters.depth(0);
+      counters.setDepth(0);
     }
   }
 
@@ -273,9 +273,9 @@ public final class FeedIntake implements Intake {
   private void releaseUncommitted() {
     Stream.concat(
             inFlight.stream()
-                .filter(each -> !waiting.containsKey(keyOf(each)))
-                .filter(each -> !waiting.containsKey(each.scope())),
-            waiting.values().stream())
+                .filter(each -> !pending.containsKey(keyOf(each)))
+                .filter(each -> !pending.containsKey(each.scope())),
+            pending.values().stream())
         .forEach(
             mutation -> {
               if (mutation instanceof Mutation.Put put) {
@@ -285,7 +285,7 @@ public final class FeedIntake implements Intake {
   }
 
   boolean isClosed() {
-    synchronized (waiting) {
+    synchronized (pending) {
       return closed;
     }
   }
@@ -294,12 +294,12 @@ public final class FeedIntake implements Intake {
    * Drops the queued changes of a farm, table or map that is being cleared. The clear supersedes
    * them and must precede all later changes.
    */
-  private void forget(Scope scope) {
-    for (Iterator<Mutation> next = waiting.values().iterator(); next.hasNext(); ) {
+  private void dropPendingChanges(Scope scope) {
+    for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
       Mutation mutation = next.next();
       if (mutation.scope().equals(scope)) {
         next.remove();
-        bytes -= weight(mutation);
+        bytes -= estimateBytes(mutation);
       }
     }
   }
@@ -315,10 +315,10 @@ public final class FeedIntake implements Intake {
     return mutation instanceof Mutation.Delete delete ? delete.key() : mutation.scope();
   }
 
-  private static int weight(Mutation mutation) {
+  private static int estimateBytes(Mutation mutation) {
     if (!(mutation instanceof Mutation.Put put)) {
-      return OVERHEAD;
+      return ENTRY_OVERHEAD_BYTES;
     }
-    return OVERHEAD + RecordCodec.size(put.session());
+    return ENTRY_OVERHEAD_BYTES + RecordCodec.size(put.session());
   }
 }

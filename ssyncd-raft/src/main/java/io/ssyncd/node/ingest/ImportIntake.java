@@ -14,14 +14,14 @@ public final class ImportIntake extends RecordImport {
    * The maximum number of queued changes. It is far below the ingest queue's capacity, because an
    * import must never overflow the queue.
    */
-  static final int MOST_WAITING = 1 << 16;
+  static final int MAX_PENDING = 1 << 16;
 
   private final TableView table;
-  private final Ingest ingest;
+  private final IngestBatcher ingest;
   private final FeedIntake intake;
   private final FeedCounters counters = new FeedCounters();
 
-  public ImportIntake(String name, TableView table, Ingest ingest) {
+  public ImportIntake(String name, TableView table, IngestBatcher ingest) {
     this.table = table;
     this.ingest = ingest;
     this.intake =
@@ -42,11 +42,11 @@ public final class ImportIntake extends RecordImport {
    */
   @Override
   public boolean offer(Mutation mutation) {
-    if (!ingest.reads(FeedIntake.kindOf(mutation))) {
-      counters.refused();
+    if (!ingest.isSupportedByAllMembers(FeedIntake.kindOf(mutation))) {
+      counters.countRefusedRecord();
       return true;
     }
-    return !intake.isClosed() && counters.depth() < MOST_WAITING && intake.offer(mutation);
+    return !intake.isClosed() && counters.depth() < MAX_PENDING && intake.offer(mutation);
   }
 
   @Override
@@ -61,7 +61,7 @@ public final class ImportIntake extends RecordImport {
 
   @Override
   public CompletableFuture<Void> committed() {
-    return ingest.drained(intake);
+    return ingest.whenDrained(intake);
   }
 
   @Override

@@ -12,7 +12,7 @@ public final class IngestCounters {
   private final AtomicLong repeated = new AtomicLong();
   private final AtomicLong duplicates = new AtomicLong();
 
-  void committed(int count, boolean duplicate) {
+  void countCommittedBatch(int count, boolean duplicate) {
     batches.incrementAndGet();
     mutations.addAndGet(count);
     if (duplicate) {
@@ -20,7 +20,7 @@ public final class IngestCounters {
     }
   }
 
-  void repeated() {
+  void countRetry() {
     repeated.incrementAndGet();
   }
 
@@ -35,7 +35,7 @@ public final class IngestCounters {
   }
 
   /** Returns how often a batch was proposed again because its commit was not confirmed. */
-  public long repeats() {
+  public long retries() {
     return repeated.get();
   }
 

@@ -16,15 +16,16 @@ import java.util.concurrent.CompletableFuture;
  * leader's own changes to the same keys win.
  */
 public final class MergeIntake {
-  private final Ingest ingest;
+  private final IngestBatcher ingest;
   private final FeedIntake intake;
 
   /**
-   * @param inOwnTime the replicated state, with the times of clear and purge commands converted to
-   *     this host's clock
+   * @param localTimeTable the replicated state, with the times of clear and purge commands
+   *     converted to this host's clock
    * @param aliases finds a record that is replicated under another form of its key
    */
-  public MergeIntake(TableView table, TableView inOwnTime, HostRecords aliases, Ingest ingest) {
+  public MergeIntake(
+      TableView table, TableView localTimeTable, HostRecords aliases, IngestBatcher ingest) {
     this.ingest = ingest;
     this.intake =
         new FeedIntake(
@@ -35,7 +36,7 @@ public final class MergeIntake {
             ingest::wake,
             () -> {},
             ingest::readsLabels);
-    intake.admitOnly(record -> wins(record, inOwnTime, aliases));
+    intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));
     ingest.addFirst(intake);
   }
 
@@ -43,7 +44,7 @@ public final class MergeIntake {
    * Returns whether a forwarded record is newer than the replicated one. Returns false for a record
    * that an operator has cleared or purged since its last use.
    */
-  private static boolean wins(SessionRecord record, TableView table, HostRecords aliases) {
+  private static boolean shouldMerge(SessionRecord record, TableView table, HostRecords aliases) {
     SessionRecord held = table.get(record.key());
     if (held == null) {
       held = aliases.other(record.key(), table);
@@ -60,15 +61,15 @@ public final class MergeIntake {
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     for (SessionRecord record : records) {
-      if (!isReadable(record) || !intake.offerUnlessOlder(new Mutation.Put(record))) {
+      if (!isSupportedByAllMembers(record) || !intake.offerUnlessOlder(new Mutation.Put(record))) {
         return CompletableFuture.completedFuture(false);
       }
     }
-    return ingest.drained(intake).thenApply(drained -> !intake.isClosed());
+    return ingest.whenDrained(intake).thenApply(drained -> !intake.isClosed());
   }
 
-  private boolean isReadable(SessionRecord record) {
-    return ingest.reads(record.key().kind())
+  private boolean isSupportedByAllMembers(SessionRecord record) {
+    return ingest.isSupportedByAllMembers(record.key().kind())
         && (!record.key().isLabelled() || ingest.readsLabels());
   }
 }

@@ -13,21 +13,21 @@ import java.util.concurrent.atomic.AtomicLongArray;
  * proposes, because replicas would diverge if they rejected committed entries. Only new records are
  * rejected; existing ones may change.
  *
- * <p>Only the ingest thread may call {@link #admits} and {@link #beginBatch}; the other methods are
- * thread-safe.
+ * <p>Only the ingest thread may call {@link #tryAdmit} and {@link #beginBatch}; the other methods
+ * are thread-safe.
  */
 public final class TableLimits {
   /**
    * Rejected records are requested again once the record count falls below this fraction of the
    * limit.
    */
-  private static final double RELIEVED = 0.95;
+  private static final double LOW_WATERMARK_RATIO = 0.95;
 
   private volatile NodeConfig.Limits limits;
   private final TableView table;
   private final AtomicLongArray dropped = new AtomicLongArray(Kind.values().length);
-  private final int[] added = new int[Kind.values().length];
-  private final boolean[] near = new boolean[Kind.values().length];
+  private final int[] addedInBatch = new int[Kind.values().length];
+  private final boolean[] nearLimit = new boolean[Kind.values().length];
 
   public TableLimits(NodeConfig.Limits limits, TableView table) {
     this.limits = limits;
@@ -35,56 +35,56 @@ public final class TableLimits {
   }
 
   /** Applies the limits of a reloaded configuration. */
-  public void exchange(NodeConfig.Limits next) {
+  public void reconfigure(NodeConfig.Limits next) {
     limits = next;
   }
 
   /** Returns the configured maximum number of records of a kind. */
-  public int most(Kind kind) {
+  public int maxRecords(Kind kind) {
     return limits.most(kind);
   }
 
   /** Returns the number of new records that were rejected because the limit was reached. */
-  public long dropped(Kind kind) {
+  public long rejectedCount(Kind kind) {
     return dropped.get(kind.ordinal());
   }
 
   /** Returns whether the limit is reached, so that new records of this kind are rejected. */
-  public boolean full(Kind kind) {
-    return table.count(kind) >= most(kind);
+  public boolean isFull(Kind kind) {
+    return table.count(kind) >= maxRecords(kind);
   }
 
   /**
    * Returns whether the record count is far enough below the limit to request rejected records
    * again.
    */
-  public boolean relieved(Kind kind) {
-    return table.count(kind) < most(kind) * RELIEVED;
+  public boolean isBelowLowWatermark(Kind kind) {
+    return table.count(kind) < maxRecords(kind) * LOW_WATERMARK_RATIO;
   }
 
   /** Resets the per-batch counts. All earlier batches must already be applied. */
   void beginBatch() {
     for (Kind kind : Kind.values()) {
-      added[kind.ordinal()] = 0;
-      near[kind.ordinal()] = table.count(kind) + EntryCodec.MAX_MUTATIONS > most(kind);
+      addedInBatch[kind.ordinal()] = 0;
+      nearLimit[kind.ordinal()] = table.count(kind) + EntryCodec.MAX_MUTATIONS > maxRecords(kind);
     }
   }
 
   /** Returns whether a change fits within the record limit, and counts it as rejected otherwise. */
-  boolean admits(Mutation mutation) {
+  boolean tryAdmit(Mutation mutation) {
     if (!(mutation instanceof Mutation.Put put)) {
       return true;
     }
     SessionKey key = put.session().key();
     Kind kind = key.kind();
-    if (!near[kind.ordinal()] || table.get(key) != null) {
+    if (!nearLimit[kind.ordinal()] || table.get(key) != null) {
       return true;
     }
-    if (table.count(kind) + added[kind.ordinal()] >= most(kind)) {
+    if (table.count(kind) + addedInBatch[kind.ordinal()] >= maxRecords(kind)) {
       dropped.incrementAndGet(kind.ordinal());
       return false;
     }
-    added[kind.ordinal()]++;
+    addedInBatch[kind.ordinal()]++;
     return true;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Commits the leader's local changes to the Raft log in batches, within the record limits. Internal
- * API. Start with {@link Ingest}.
+ * API. Start with {@link IngestBatcher}.
  *
  * <p>Each ingest queue holds the latest change per key, up to 262,144 keys and 96 MiB. A full queue
  * drops changes to keys that are not already queued. When it drains, ssyncd compares all local

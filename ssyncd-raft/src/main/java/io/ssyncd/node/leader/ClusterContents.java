@@ -1,6 +1,6 @@
 package io.ssyncd.node.leader;
 
-import io.ssyncd.node.base.Freshness;
+import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.table.TableView;
 import java.util.function.BooleanSupplier;
 
@@ -10,21 +10,22 @@ import java.util.function.BooleanSupplier;
  *
  * @param caughtUp whether this member has applied the committed log once since its start
  */
-public record ClusterContents(TableView table, Freshness freshness, BooleanSupplier caughtUp) {
+public record ClusterContents(
+    TableView table, ReplicaFreshness freshness, BooleanSupplier caughtUp) {
   /** Returns whether the local replica has caught up with the cluster since the daemon started. */
   boolean isKnown() {
     return caughtUp.getAsBoolean();
   }
 
   /** Returns whether the cluster is known to hold at least one record. */
-  boolean isSomething() {
+  boolean hasRecords() {
     return isKnown() && !table.counts().isEmpty();
   }
 
   /**
    * Returns whether the cluster holds no records. A new member that has never caught up assumes so.
    */
-  boolean isNothing() {
-    return (isKnown() || freshness.isNone()) && table.counts().isEmpty();
+  boolean isEmpty() {
+    return (isKnown() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();
   }
 }

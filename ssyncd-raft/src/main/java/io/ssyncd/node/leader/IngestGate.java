@@ -12,7 +12,7 @@ import java.time.Duration;
 final class IngestGate {
   private final Duration deadline;
   private boolean quorum = true;
-  private boolean addressHere = true;
+  private boolean vipHere = true;
   private boolean closed;
 
   /**
@@ -24,7 +24,7 @@ final class IngestGate {
   }
 
   /** Assumes a quorum at the start of a term, because winning the election required one. */
-  void begin() {
+  void onElected() {
     quorum = true;
   }
 
@@ -33,9 +33,9 @@ final class IngestGate {
    *
    * @param here whether the VIP is on this host
    */
-  void look(LogStatus status, boolean here) {
+  void update(LogStatus status, boolean here) {
     quorum = status.quorum();
-    addressHere = here;
+    vipHere = here;
   }
 
   /** Blocks ingest permanently. Called at shutdown. */
@@ -53,7 +53,7 @@ final class IngestGate {
    * @param verified whether all sinks have been written
    */
   boolean isOpen(LeaderTerm leaderTerm, boolean verified) {
-    return quorum && addressHere && !closed && (verified || isPastDeadline(leaderTerm));
+    return quorum && vipHere && !closed && (verified || isPastDeadline(leaderTerm));
   }
 
   private boolean isPastDeadline(LeaderTerm leaderTerm) {
@@ -61,7 +61,7 @@ final class IngestGate {
   }
 
   /** Returns why ingest is blocked, assuming that all sinks have been written. */
-  String whyNot() {
+  String blockedReason() {
     if (closed) {
       return "the daemon is shutting down";
     }

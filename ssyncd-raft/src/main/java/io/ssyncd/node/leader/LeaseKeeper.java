@@ -22,8 +22,8 @@ public final class LeaseKeeper {
   private final NodeLoop loop;
   private final Duration lease;
   private long lastTick = System.nanoTime();
-  private @Nullable LeaderTerm doubted;
-  private boolean asking;
+  private @Nullable LeaderTerm unconfirmedTerm;
+  private boolean barrierInFlight;
 
   public LeaseKeeper(ReplicatedLog raft, NodeLoop loop, Duration lease) {
     this.raft = raft;
@@ -44,29 +44,29 @@ public final class LeaseKeeper {
           "The daemon was paused for {} ms while it was the leader. Check this host for overload or"
               + " swapping.",
           gap / 1_000_000);
-      doubted = leaderTerm;
+      unconfirmedTerm = leaderTerm;
     }
-    if (leaderTerm.equals(doubted)) {
-      ask(leaderTerm);
+    if (leaderTerm.equals(unconfirmedTerm)) {
+      confirmLeadership(leaderTerm);
     } else if (status.quorum()) {
-      leaderTerm.renew(now + lease.toNanos());
+      leaderTerm.renewLease(now + lease.toNanos());
     }
   }
 
-  private void ask(LeaderTerm leaderTerm) {
-    if (asking) {
+  private void confirmLeadership(LeaderTerm leaderTerm) {
+    if (barrierInFlight) {
       return;
     }
-    asking = true;
+    barrierInFlight = true;
     var unused =
         raft.barrier()
             .whenComplete(
                 (index, error) ->
                     loop.execute(
                         () -> {
-                          asking = false;
-                          if (error == null && leaderTerm.equals(doubted)) {
-                            doubted = null;
+                          barrierInFlight = false;
+                          if (error == null && leaderTerm.equals(unconfirmedTerm)) {
+                            unconfirmedTerm = null;
                           }
                         }));
   }

@@ -40,23 +40,23 @@ import org.slf4j.LoggerFactory;
  *       instead.
  * </ul>
  *
- * <p>Confined to the node thread, except for {@link #fence} and {@link #view}.
+ * <p>Confined to the node thread, except for {@link #abortWritesIfDeposed} and {@link #view}.
  */
 public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
   /** The backoff for restarting a promotion is reset if the previous epoch lasted this long. */
-  private static final Duration CALM = Duration.ofSeconds(30);
+  private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
   private final NodeConfig config;
   private final NodeLoop loop;
   private final Proposer proposer;
   private final SessionTable table;
   private final PromotionState state;
-  private final PromotionParts parts;
+  private final PromotionDelegate parts;
   private final IngestGate gate;
-  private final Backoff reopening;
-  private final BooleanSupplier aside;
+  private final Backoff restartBackoff;
+  private final BooleanSupplier mustNotLead;
 
   private volatile @Nullable LeaderTerm leaderTerm;
   private @Nullable LeaderFeeds feeds;
@@ -67,7 +67,8 @@ public final class Promotion {
   private boolean verified;
 
   /**
-   * @param aside whether this member must not lead, because it is a witness or in maintenance mode
+   * @param mustNotLead whether this member must not lead, because it is a witness or in maintenance
+   *     mode
    * @param parts creates the components of a leader term
    * @param changed called on the node thread when the state has changed
    */
@@ -77,8 +78,8 @@ public final class Promotion {
       NodeLoop loop,
       Proposer proposer,
       SessionTable table,
-      BooleanSupplier aside,
-      PromotionParts parts,
+      BooleanSupplier mustNotLead,
+      PromotionDelegate parts,
       Runnable changed) {
     this.config = config;
     this.loop = loop;
@@ -86,9 +87,9 @@ public final class Promotion {
     this.table = table;
     this.state = new PromotionState(changed);
     this.gate = new IngestGate(config.promotion().deadline());
-    this.aside = aside;
+    this.mustNotLead = mustNotLead;
     this.parts = parts;
-    this.reopening = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMost());
+    this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
   }
 
   public PromotionState.View view() {
@@ -104,7 +105,7 @@ public final class Promotion {
   }
 
   /** Returns whether this member is the Raft leader. */
-  public boolean leads() {
+  public boolean isLeader() {
     return leads;
   }
 
@@ -112,7 +113,7 @@ public final class Promotion {
    * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
    * node thread. Thread-safe.
    */
-  public void fence(Role role, long inTerm) {
+  public void abortWritesIfDeposed(Role role, long inTerm) {
     LeaderTerm now = leaderTerm;
     if (now != null && (role != Role.LEADER || now.term() != inTerm)) {
       now.end();
@@ -120,19 +121,19 @@ public final class Promotion {
   }
 
   /** Starts or ends a promotion after a change of this member's Raft role or term. */
-  public void role(Role role, long inTerm) {
+  public void onRoleChanged(Role role, long inTerm) {
     boolean now = role == Role.LEADER;
     if (leaderTerm != null && (!now || inTerm != term)) {
-      end("its leadership of term " + term + " has ended");
+      endTerm("its leadership of term " + term + " has ended");
     }
-    boolean news = now && (!leads || inTerm != term);
+    boolean newlyElected = now && (!leads || inTerm != term);
     leads = now;
     term = inTerm;
-    if (news && !gate.isClosed()) {
-      begin();
+    if (newlyElected && !gate.isClosed()) {
+      startPromotion();
     } else if (!now && view().leads()) {
-      show(wasHandingOn() ? NodeState.FOLLOWER : state.now());
-      settle();
+      publishState(isElectedWithoutPromotion() ? NodeState.FOLLOWER : state.current());
+      finishSteppingDown();
     }
   }
 
@@ -140,70 +141,75 @@ public final class Promotion {
    * Returns whether this member was elected but skipped the promotion, because it is a witness or
    * was in maintenance mode.
    */
-  private boolean wasHandingOn() {
-    return leaderTerm == null && state.now() == NodeState.ELECTED;
+  private boolean isElectedWithoutPromotion() {
+    return leaderTerm == null && state.current() == NodeState.ELECTED;
   }
 
-  private void begin() {
-    if (aside.getAsBoolean()) {
+  private void startPromotion() {
+    if (mustNotLead.getAsBoolean()) {
       log.info(
           "This member was elected in term {}, but is a witness or in maintenance mode. It will"
               + " hand leadership over.",
           term);
-      show(NodeState.ELECTED);
-      parts.handOn();
+      publishState(NodeState.ELECTED);
+      parts.transferLeadership();
       return;
     }
     LeaderTerm now =
         new LeaderTerm(term, System.nanoTime() + config.log().electionTimeout().toNanos());
     leaderTerm = now;
-    gate.begin();
+    gate.onElected();
     verified = false;
-    to(NodeState.ELECTED, "Starting the promotion of this member to leader for term " + term + ".");
-    byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.request()));
+    transitionTo(
+        NodeState.ELECTED,
+        "Starting the promotion of this member to leader for term " + term + ".");
+    byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.openRequestId()));
     var unused =
         proposer
             .proposeWhile(
-                () -> waitsForOpen(now), "The first log entry of term " + now.term(), open)
-            .whenComplete((done, error) -> loop.execute(() -> proposed(now, error)));
+                () -> isAwaitingOpenEntry(now), "The first log entry of term " + now.term(), open)
+            .whenComplete((done, error) -> loop.execute(() -> onOpenProposed(now, error)));
   }
 
-  private void proposed(LeaderTerm which, @Nullable Throwable error) {
+  private void onOpenProposed(LeaderTerm candidateTerm, @Nullable Throwable error) {
     if (error == null) {
-      tableChanged();
-    } else if (waitsForOpen(which)) {
+      checkEpoch();
+    } else if (isAwaitingOpenEntry(candidateTerm)) {
       log.error(
           "Internal error: the first log entry of term {} could not be committed.",
-          which.term(),
+          candidateTerm.term(),
           error);
-      superseded("the first log entry of the term could not be committed");
+      restartPromotion("the first log entry of the term could not be committed");
     }
   }
 
-  private boolean waitsForOpen(LeaderTerm which) {
-    return which == leaderTerm && !which.isOver() && state.now() == NodeState.ELECTED;
+  private boolean isAwaitingOpenEntry(LeaderTerm candidateTerm) {
+    return candidateTerm == leaderTerm
+        && !candidateTerm.isOver()
+        && state.current() == NodeState.ELECTED;
   }
 
   /**
    * Checks whether this leader's OPEN entry has been applied or superseded. Called after an OPEN
    * entry, a command or a snapshot is applied.
    */
-  public void tableChanged() {
+  public void checkEpoch() {
     LeaderTerm now = leaderTerm;
     if (now == null || now.isOver()) {
       return;
     }
-    if (waitsForOpen(now)) {
-      OptionalLong index = table.appliedAt(now.request());
+    if (isAwaitingOpenEntry(now)) {
+      OptionalLong index = table.appliedAt(now.openRequestId());
       if (index.isPresent()) {
-        if (isNewest(index.getAsLong())) {
-          open(now, index.getAsLong());
+        if (isCurrentEpoch(index.getAsLong())) {
+          startEpoch(now, index.getAsLong());
         } else {
-          superseded(newest() + " superseded this member's promotion");
+          restartPromotion(describeSupersedingEvent() + " superseded this member's promotion");
         }
       }
-    } else if (now.epoch() != 0 && !isNewest(now.epoch())) {
-      superseded(newest() + " superseded this member's epoch " + now.epoch());
+    } else if (now.epoch() != 0 && !isCurrentEpoch(now.epoch())) {
+      restartPromotion(
+          describeSupersedingEvent() + " superseded this member's epoch " + now.epoch());
     }
   }
 
@@ -211,21 +217,24 @@ public final class Promotion {
    * Returns whether this leader's epoch is still current, with no later OPEN entry or snapshot
    * restore.
    */
-  private boolean isNewest(long epoch) {
+  private boolean isCurrentEpoch(long epoch) {
     return table.epoch() == epoch && config.name().equals(table.ingester());
   }
 
   /** Describes the event that ended this leader's epoch, for log messages. */
-  private String newest() {
+  private String describeSupersedingEvent() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
 
-  private void open(LeaderTerm now, long index) {
-    now.opened(index);
-    to(NodeState.CAUGHT_UP, "This member has applied the Raft log up to entry " + index + ".");
-    feeds = parts.feeds(now, this);
-    to(NodeState.WRITING, "Restoring the replicated records to Pound and the kernel on this host.");
+  private void startEpoch(LeaderTerm now, long index) {
+    now.setEpoch(index);
+    transitionTo(
+        NodeState.CAUGHT_UP, "This member has applied the Raft log up to entry " + index + ".");
+    feeds = parts.createFeeds(now, this);
+    transitionTo(
+        NodeState.WRITING,
+        "Restoring the replicated records to Pound and the kernel on this host.");
     advance();
   }
 
@@ -233,41 +242,41 @@ public final class Promotion {
    * Ends the current epoch and, if this member still leads, starts a new promotion after a backoff.
    * Typical causes are an earlier leader's late OPEN entry or a gap in the batch sequence.
    */
-  void superseded(String why) {
+  void restartPromotion(String why) {
     if (leaderTerm == null) {
       return;
     }
     long electedAt = leaderTerm.electedNanos();
-    end(why);
+    endTerm(why);
     if (!leads || gate.isClosed()) {
       return;
     }
-    if (System.nanoTime() - electedAt > CALM.toNanos()) {
-      reopening.reset();
+    if (System.nanoTime() - electedAt > STABLE_EPOCH_DURATION.toNanos()) {
+      restartBackoff.reset();
     }
     long inTerm = term;
     loop.schedule(
-        reopening.next(),
+        restartBackoff.next(),
         () -> {
           if (leads && term == inTerm && leaderTerm == null && !gate.isClosed()) {
-            begin();
+            startPromotion();
           }
         });
   }
 
   /** Restarts the promotion after a batch of this leader's changes was rejected. */
-  void broken(LeaderTerm which, String why) {
-    if (which == leaderTerm) {
+  void onIngestFailed(LeaderTerm candidateTerm, String why) {
+    if (candidateTerm == leaderTerm) {
       log.warn(
           "This leader can no longer replicate its changes (epoch {}), so it starts over as if"
               + " newly elected. Cause: {}.",
-          which.epoch(),
+          candidateTerm.epoch(),
           why);
-      superseded(why);
+      restartPromotion(why);
     }
   }
 
-  private void end(String why) {
+  private void endTerm(String why) {
     LeaderTerm now = leaderTerm;
     LeaderFeeds sinks = feeds;
     if (now == null) {
@@ -278,7 +287,9 @@ public final class Promotion {
     feeds = null;
     services = null;
     drained = false;
-    to(NodeState.DRAINING, "This member stops replicating its local changes, because " + why + ".");
+    transitionTo(
+        NodeState.DRAINING,
+        "This member stops replicating its local changes, because " + why + ".");
     CompletableFuture<Void> stopped =
         sinks == null ? CompletableFuture.completedFuture(null) : sinks.end();
     var unused =
@@ -287,26 +298,26 @@ public final class Promotion {
                 loop.execute(
                     () -> {
                       drained = true;
-                      settle();
+                      finishSteppingDown();
                     }));
   }
 
   /**
    * Moves from DRAINING to FOLLOWER once all writes have stopped and no new promotion will start.
    */
-  private void settle() {
+  private void finishSteppingDown() {
     if (leaderTerm == null
-        && state.now() == NodeState.DRAINING
+        && state.current() == NodeState.DRAINING
         && drained
         && (!leads || gate.isClosed())) {
-      to(NodeState.FOLLOWER, "This member has finished stepping down.");
+      transitionTo(NodeState.FOLLOWER, "This member has finished stepping down.");
     }
   }
 
   /**
    * Stops ingest permanently, so that the queued changes can be committed before {@link #close}.
    */
-  public void quiet() {
+  public void stopIngest() {
     gate.close();
     advance();
   }
@@ -314,7 +325,7 @@ public final class Promotion {
   /** Ends the current leader term and prevents further promotions. */
   public void close() {
     gate.close();
-    end("the daemon is shutting down");
+    endTerm("the daemon is shutting down");
   }
 
   /**
@@ -323,14 +334,14 @@ public final class Promotion {
    * @param here whether the VIP is on this host
    */
   public void tick(LogStatus status, boolean here) {
-    if (leads && wasHandingOn() && !aside.getAsBoolean() && !gate.isClosed()) {
-      show(
+    if (leads && isElectedWithoutPromotion() && !mustNotLead.getAsBoolean() && !gate.isClosed()) {
+      publishState(
           NodeState
               .FOLLOWER); // Maintenance mode ended before another member took over, so start the
-                          // promotion now.
-      begin();
+      // promotion now.
+      startPromotion();
     }
-    gate.look(status, here);
+    gate.update(status, here);
     advance();
   }
 
@@ -341,34 +352,34 @@ public final class Promotion {
     if (sinks == null || now == null || now.isOver()) {
       return;
     }
-    sinks.writeWhatIsDue();
-    if (!verified && areServicesReady(now) && sinks.allWritten()) {
+    sinks.startDueWrites();
+    if (!verified && areServicesReady(now) && sinks.areAllWritten()) {
       verified = true;
-      String outcome = outcome(sinks.countNotRestored());
-      if (state.now() == NodeState.WRITING) {
-        to(NodeState.VERIFIED, outcome);
+      String outcome = describeOutcome(sinks.countNotRestored());
+      if (state.current() == NodeState.WRITING) {
+        transitionTo(NodeState.VERIFIED, outcome);
       } else {
         log.info("{}", outcome);
-        show(state.now());
+        publishState(state.current());
       }
     }
     boolean mayIngest = gate.isOpen(now, verified);
-    sinks.ingest(mayIngest);
+    sinks.setIngesting(mayIngest);
     NodeState rest = verified ? NodeState.VERIFIED : NodeState.WRITING;
-    boolean ingests = mayIngest && (verified || sinks.anyIngesting());
+    boolean ingests = mayIngest && (verified || sinks.isAnyIngesting());
     NodeState next = ingests ? NodeState.INGESTING : rest;
-    if (next != state.now()) {
-      to(
+    if (next != state.current()) {
+      transitionTo(
           next,
           ingests
               ? "This leader is now replicating its local changes."
               : "This leader has paused the replication of its local changes, because "
-                  + gate.whyNot()
+                  + gate.blockedReason()
                   + ".");
     }
   }
 
-  private static String outcome(long notRestored) {
+  private static String describeOutcome(long notRestored) {
     return notRestored == 0
         ? "The promotion is complete."
         : "The promotion has ended, but "
@@ -384,7 +395,7 @@ public final class Promotion {
   private boolean areServicesReady(LeaderTerm now) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
-      begun = parts.services(now);
+      begun = parts.startServices(now);
       services = begun;
       var unused = begun.whenComplete((done, error) -> loop.execute(this::advance));
     }
@@ -396,15 +407,15 @@ public final class Promotion {
     return leaderTerm;
   }
 
-  private void to(NodeState next, String why) {
-    state.to(next, why, facts());
+  private void transitionTo(NodeState next, String why) {
+    state.transitionTo(next, why, facts());
   }
 
-  private void show(NodeState next) {
-    state.show(next, facts());
+  private void publishState(NodeState next) {
+    state.publish(next, facts());
   }
 
-  private PromotionState.Facts facts() {
-    return new PromotionState.Facts(leads, leaderTerm, verified);
+  private PromotionState.LeadershipInfo facts() {
+    return new PromotionState.LeadershipInfo(leads, leaderTerm, verified);
   }
 }

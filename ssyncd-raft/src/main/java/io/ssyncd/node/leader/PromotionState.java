@@ -15,7 +15,7 @@ import org.slf4j.event.Level;
 public final class PromotionState {
   private static final Logger log = LoggerFactory.getLogger(PromotionState.class);
 
-  private final Runnable changed;
+  private final Runnable onChange;
   private volatile View view = View.initial();
 
   /**
@@ -43,17 +43,17 @@ public final class PromotionState {
   }
 
   /**
-   * @param changed called on the node thread whenever a new {@link View} is published
+   * @param onChange called on the node thread whenever a new {@link View} is published
    */
-  PromotionState(Runnable changed) {
-    this.changed = changed;
+  PromotionState(Runnable onChange) {
+    this.onChange = onChange;
   }
 
   View view() {
     return view;
   }
 
-  NodeState now() {
+  NodeState current() {
     return view.state();
   }
 
@@ -62,9 +62,9 @@ public final class PromotionState {
    *
    * @throws IllegalStateException if the transition is not allowed
    */
-  void to(NodeState next, String why, Facts facts) {
-    NodeState before = now();
-    if (!isStep(before, next)) {
+  void transitionTo(NodeState next, String why, LeadershipInfo facts) {
+    NodeState before = current();
+    if (!isValidTransition(before, next)) {
       throw new IllegalStateException(
           "invalid promotion state change from " + before + " to " + next);
     }
@@ -73,21 +73,21 @@ public final class PromotionState {
     boolean minor =
         next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
     log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);
-    show(next, facts);
+    publish(next, facts);
   }
 
   /** Publishes a new snapshot of the state without validating or logging a transition. */
-  void show(NodeState next, Facts facts) {
+  void publish(NodeState next, LeadershipInfo facts) {
     LeaderTerm leaderTerm = facts.leaderTerm();
     view =
         new View(
             next,
-            next == now() ? view.since() : Instant.now(),
+            next == current() ? view.since() : Instant.now(),
             facts.leads(),
             leaderTerm == null ? System.nanoTime() : leaderTerm.electedNanos(),
             leaderTerm != null && facts.verified(),
             leaderTerm == null ? 0 : leaderTerm.epoch());
-    changed.run();
+    onChange.run();
   }
 
   /**
@@ -97,9 +97,9 @@ public final class PromotionState {
    * @param leaderTerm the current leader term; null if there is none
    * @param verified whether all sinks were written in that term
    */
-  record Facts(boolean leads, @Nullable LeaderTerm leaderTerm, boolean verified) {}
+  record LeadershipInfo(boolean leads, @Nullable LeaderTerm leaderTerm, boolean verified) {}
 
-  public static boolean isStep(NodeState from, NodeState to) {
+  public static boolean isValidTransition(NodeState from, NodeState to) {
     return switch (from) {
       case FOLLOWER -> to == NodeState.ELECTED;
       case ELECTED -> to == NodeState.CAUGHT_UP || to == NodeState.DRAINING;

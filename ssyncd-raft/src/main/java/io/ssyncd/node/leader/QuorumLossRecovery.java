@@ -9,9 +9,9 @@ import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
-import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.members.Members;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
@@ -43,56 +43,56 @@ public final class QuorumLossRecovery {
    * A quorum loss that is shorter than this many election timeouts is treated as a normal election
    * or network delay.
    */
-  private static final int ELECTIONS = 4;
+  private static final int MIN_OUTAGE_ELECTION_TIMEOUTS = 4;
 
   /**
    * How long the member keeps requesting leadership after the quorum returns. It then logs an error
    * and gives up.
    */
-  private static final Duration GIVE_UP = Duration.ofMinutes(2);
+  private static final Duration LEADERSHIP_REQUEST_TIMEOUT = Duration.ofMinutes(2);
 
   /**
    * The maximum backoff between attempts to restore the local replica, during which clients are
    * already arriving.
    */
-  private static final Duration MOST_PAUSE = Duration.ofSeconds(15);
+  private static final Duration MAX_WRITE_RETRY_DELAY = Duration.ofSeconds(15);
 
   private static final Logger log = LoggerFactory.getLogger(QuorumLossRecovery.class);
 
   private final String self;
-  private final Duration least;
-  private final Duration linger;
+  private final Duration minOutage;
+  private final Duration settleTime;
   private final Duration deadline;
   private final Duration pause;
   private final NodeLoop loop;
-  private final Transfers transfers;
-  private final Feeds feeds;
+  private final LeadershipTransferCoordinator transfers;
+  private final LocalFeedRegistry feeds;
   private final List<Kind> kinds;
   private final Function<WriteRequest, CompletableFuture<WriteReport>> write;
   private final Supplier<VipWatch> vip;
   private final ClusterContents contents;
-  private final Members members;
+  private final ClusterMemberView members;
 
   /**
    * Whether this member served clients while the cluster had no records. Reset once the member
    * leads.
    */
-  private boolean first;
+  private boolean servedBeforeCluster;
 
   /**
    * Whether this member may still turn out to have clients from before the cluster existed. Never
    * becomes true again once reset.
    */
-  private boolean mayBeFirst = true;
+  private boolean mayPredateCluster = true;
 
-  private @Nullable Long aloneSince;
-  private @Nullable Long backSince;
+  private @Nullable Long quorumLostNanos;
+  private @Nullable Long quorumRestoredNanos;
   private @Nullable Long ingestsSince;
   private @Nullable CompletableFuture<Void> merged;
   private long epoch;
-  private volatile boolean served;
+  private volatile boolean servedWithoutQuorum;
   private volatile boolean ledByBetter;
-  private int underWay;
+  private int writesInFlight;
   private int tries;
   private long notBefore = System.nanoTime();
   private final Backoff retry;
@@ -107,19 +107,19 @@ public final class QuorumLossRecovery {
       NodeConfig config,
       NodeTuning tuning,
       NodeLoop loop,
-      Transfers transfers,
-      Feeds feeds,
+      LeadershipTransferCoordinator transfers,
+      LocalFeedRegistry feeds,
       Function<WriteRequest, CompletableFuture<WriteReport>> write,
       Supplier<VipWatch> vip,
       ClusterContents contents,
-      Members members) {
+      ClusterMemberView members) {
     this.self = config.name();
-    this.least = config.log().electionTimeout().multipliedBy(ELECTIONS);
-    this.linger = config.log().electionTimeout().multipliedBy(2);
+    this.minOutage = config.log().electionTimeout().multipliedBy(MIN_OUTAGE_ELECTION_TIMEOUTS);
+    this.settleTime = config.log().electionTimeout().multipliedBy(2);
     this.deadline = config.promotion().deadline();
     this.pause = tuning.transferPause();
     this.loop = loop;
-    this.retry = new Backoff(tuning.transferPause(), MOST_PAUSE);
+    this.retry = new Backoff(tuning.transferPause(), MAX_WRITE_RETRY_DELAY);
     this.transfers = transfers;
     this.feeds = feeds;
     this.kinds = config.promotion().write();
@@ -139,17 +139,17 @@ public final class QuorumLossRecovery {
    * straight back.
    */
   public boolean hasUncommittedChanges() {
-    return served && !ledByBetter;
+    return servedWithoutQuorum && !ledByBetter;
   }
 
   /**
    * Detects that this member holds the VIP while the cluster is empty, so that only this host knows
    * its clients' sessions. Call before the member's status is first published.
    */
-  public void lookWhetherFirst() {
-    if (!served && mayBeFirst && vip.get().holds() && contents.isNothing()) {
-      served = true;
-      first = true;
+  public void checkServedBeforeCluster() {
+    if (!servedWithoutQuorum && mayPredateCluster && vip.get().holdsVip() && contents.isEmpty()) {
+      servedWithoutQuorum = true;
+      servedBeforeCluster = true;
       log.info(
           "This member receives client traffic, but the cluster holds no sessions yet. It will"
               + " request leadership to replicate its local sessions.");
@@ -160,7 +160,7 @@ public final class QuorumLossRecovery {
    * Advances the recovery. Call several times a second.
    *
    * @param ledByBetter whether another member leads and would lose fewer sessions than this one
-   * @param wrote whether the local replica has been written to Pound and the kernel
+   * @param replicaWritten whether the local replica has been written to Pound and the kernel
    * @param committed supplies a future that completes when all changes ingested so far are
    *     committed
    */
@@ -168,32 +168,33 @@ public final class QuorumLossRecovery {
       LogStatus status,
       PromotionState.View view,
       boolean ledByBetter,
-      boolean wrote,
+      boolean replicaWritten,
       Supplier<CompletableFuture<Void>> committed) {
     long now = System.nanoTime();
     this.ledByBetter = ledByBetter;
     if (!view.leads()) {
-      lookWhetherFirst();
+      checkServedBeforeCluster();
     }
-    first &= !view.leads();
-    mayBeFirst = mayBeFirst && view.state() != NodeState.INGESTING && !leaderServes(status);
-    if (first && contents.isSomething()) {
-      settled("the cluster already holds records");
+    servedBeforeCluster &= !view.leads();
+    mayPredateCluster =
+        mayPredateCluster && view.state() != NodeState.INGESTING && !isOtherLeaderServing(status);
+    if (servedBeforeCluster && contents.hasRecords()) {
+      finishRecovery("the cluster already holds records");
     }
     if (!status.quorum()) {
-      backSince = null;
-      notMerged();
-      alone(wrote, now);
+      quorumRestoredNanos = null;
+      resetMergeProgress();
+      handleNoQuorum(replicaWritten, now);
     } else {
-      aloneSince = null;
+      quorumLostNanos = null;
       tries = 0;
       retry.reset();
-      if (served) {
-        backSince = backSince == null ? Long.valueOf(now) : backSince;
+      if (servedWithoutQuorum) {
+        quorumRestoredNanos = quorumRestoredNanos == null ? Long.valueOf(now) : quorumRestoredNanos;
         if (isMerged(view, committed, now)) {
-          settled("this member is the leader, and its local sessions are now replicated");
+          finishRecovery("this member is the leader, and its local sessions are now replicated");
         } else {
-          back(status, view.state(), now - backSince);
+          handleQuorumRestored(status, view.state(), now - quorumRestoredNanos);
         }
       }
     }
@@ -203,35 +204,35 @@ public final class QuorumLossRecovery {
    * Whether another member leads and receives the traffic. A VIP that arrives here later is in
    * transit or has failed over, so this host has no clients from before the cluster existed.
    */
-  private boolean leaderServes(LogStatus status) {
+  private boolean isOtherLeaderServing(LogStatus status) {
     String leader = status.leader();
-    return leader != null && !vip.get().here() && members.state(leader) == NodeState.INGESTING;
+    return leader != null && !vip.get().mayBeHere() && members.state(leader) == NodeState.INGESTING;
   }
 
-  private void alone(boolean wrote, long now) {
-    aloneSince = aloneSince == null ? Long.valueOf(now) : aloneSince;
-    if (!vip.get().holds()) {
+  private void handleNoQuorum(boolean replicaWritten, long now) {
+    quorumLostNanos = quorumLostNanos == null ? Long.valueOf(now) : quorumLostNanos;
+    if (!vip.get().holdsVip()) {
       return;
     }
-    if (!wrote) {
-      if (now - aloneSince >= deadline.toNanos() && mayTry(now)) {
+    if (!replicaWritten) {
+      if (now - quorumLostNanos >= deadline.toNanos() && mayStartWrite(now)) {
         writeLastKnown(WriteRequest.ofLastKnown(ALL, null));
       }
-    } else if (now - aloneSince >= least.toNanos()) {
-      if (warning == null || first) {
-        serves();
+    } else if (now - quorumLostNanos >= minOutage.toNanos()) {
+      if (warning == null || servedBeforeCluster) {
+        markServingWithoutQuorum();
       }
-      if (mayTry(now)) {
-        writeWhatIsLacking();
+      if (mayStartWrite(now)) {
+        writeOutdatedSinks();
       }
     }
   }
 
-  private void serves() {
-    served = true;
-    first =
+  private void markServingWithoutQuorum() {
+    servedWithoutQuorum = true;
+    servedBeforeCluster =
         false; // Sessions created from now on are unreplicated, even if the cluster already holds
-               // records.
+    // records.
     warning =
         WarningCatalogue.SERVED_ALONE.with(
             "This member is serving clients without a quorum. New sessions will be replicated when"
@@ -249,48 +250,49 @@ public final class QuorumLossRecovery {
       PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
-      notMerged();
+      resetMergeProgress();
       epoch = view.epoch();
     }
     if (!ingests) {
       return false;
     }
     ingestsSince = ingestsSince == null ? Long.valueOf(now) : ingestsSince;
-    if (merged == null && now - ingestsSince >= linger.toNanos()) {
+    if (merged == null && now - ingestsSince >= settleTime.toNanos()) {
       merged = committed.get();
     }
     return merged != null && merged.isDone();
   }
 
-  private void notMerged() {
+  private void resetMergeProgress() {
     ingestsSince = null;
     merged = null;
   }
 
-  private void back(LogStatus status, NodeState state, long backFor) {
+  private void handleQuorumRestored(LogStatus status, NodeState state, long backFor) {
     if (state == NodeState.INGESTING) {
       return;
     }
-    if (!vip.get().here()) {
-      settled(
+    if (!vip.get().mayBeHere()) {
+      finishRecovery(
           "another host now receives the traffic, so the sessions created here without a quorum are"
               + " not replicated");
-    } else if (backFor >= GIVE_UP.toNanos()) {
-      settled("this member did not become leader before the timeout");
+    } else if (backFor >= LEADERSHIP_REQUEST_TIMEOUT.toNanos()) {
+      finishRecovery("this member did not become leader before the timeout");
       log.error(
           "Sessions that this member created without a quorum were not replicated, because it could"
               + " not become leader.");
     } else if (hasUncommittedChanges()
         && contents.isKnown()
         && isLedByAnother(status)
-        && backFor >= linger.toNanos()) {
+        && backFor >= settleTime.toNanos()) {
       // After a partition, two hosts may hold the VIP. The delay above has given keepalived time to
       // resolve that.
       warning =
           WarningCatalogue.SERVED_ALONE.with(
               "This member served clients without a quorum. It is requesting leadership to"
                   + " replicate the sessions from that time.");
-      transfers.ask(self, "this member received traffic while there was no quorum", pause);
+      transfers.requestLeadership(
+          self, "this member received traffic while there was no quorum", pause);
     }
   }
 
@@ -298,23 +300,23 @@ public final class QuorumLossRecovery {
     return status.leader() != null && !status.leader().equals(self);
   }
 
-  private void settled(String why) {
-    served = false;
-    first = false;
-    mayBeFirst = false;
+  private void finishRecovery(String why) {
+    servedWithoutQuorum = false;
+    servedBeforeCluster = false;
+    mayPredateCluster = false;
     warning = null;
     log.info("This member has stopped requesting leadership: {}.", why);
   }
 
-  private boolean mayTry(long now) {
-    return underWay == 0 && now - notBefore >= 0;
+  private boolean mayStartWrite(long now) {
+    return writesInFlight == 0 && now - notBefore >= 0;
   }
 
   /**
    * Writes only the sinks that need a write, because each write makes a serving Pound dump all its
    * sessions.
    */
-  private void writeWhatIsLacking() {
+  private void writeOutdatedSinks() {
     List<LocalFeed> lacking =
         feeds.open(kinds).stream().filter(local -> local.sink().needsWrite()).toList();
     for (LocalFeed local : lacking) {
@@ -325,7 +327,7 @@ public final class QuorumLossRecovery {
   }
 
   private void writeLastKnown(WriteRequest request) {
-    underWay++;
+    writesInFlight++;
     if (tries++ == 0) {
       log.warn(
           "There is no quorum, but this member receives traffic. Restoring records from the local"
@@ -334,13 +336,13 @@ public final class QuorumLossRecovery {
     var unused =
         write
             .apply(request)
-            .whenComplete((report, error) -> loop.execute(() -> wrote(report, error)));
+            .whenComplete((report, error) -> loop.execute(() -> onWriteEnded(report, error)));
   }
 
-  private void wrote(@Nullable WriteReport report, @Nullable Throwable error) {
-    underWay--;
+  private void onWriteEnded(@Nullable WriteReport report, @Nullable Throwable error) {
+    writesInFlight--;
     boolean failed = report == null || !report.errors().isEmpty();
-    if (!failed && underWay == 0) {
+    if (!failed && writesInFlight == 0) {
       retry.reset();
     }
     notBefore = System.nanoTime() + retry.next().toNanos();

@@ -2,7 +2,7 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.ClusterMemberView;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +26,7 @@ public final class TransferDelay {
   private final String self;
   private final NodeLoop loop;
   private final ReplicatedLog raft;
-  private final Members members;
+  private final ClusterMemberView members;
   private final BooleanSupplier hasUncommittedSessions;
 
   /**
@@ -37,7 +37,7 @@ public final class TransferDelay {
       String self,
       NodeLoop loop,
       ReplicatedLog raft,
-      Members members,
+      ClusterMemberView members,
       BooleanSupplier hasUncommittedSessions) {
     this.self = self;
     this.loop = loop;
@@ -51,7 +51,7 @@ public final class TransferDelay {
    *
    * @param target the member that is to lead, or null for any member but this one
    */
-  public CompletableFuture<Void> before(@Nullable String target) {
+  public CompletableFuture<Void> whenTransferAllowed(@Nullable String target) {
     CompletableFuture<Void> clear = new CompletableFuture<>();
     poll(target, clear);
     return clear.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS);
@@ -70,9 +70,9 @@ public final class TransferDelay {
       return true;
     }
     return target != null
-        && members.known().stream()
+        && members.listMembers().stream()
             .filter(known -> known.member().reachable())
-            .filter(known -> known.notice() != null && known.notice().servedAlone())
+            .filter(known -> known.notice() != null && known.notice().servedWithoutQuorum())
             .map(known -> known.member().name())
             .anyMatch(name -> !name.equals(target) && !name.equals(self));
   }

@@ -13,21 +13,22 @@ import org.jspecify.annotations.Nullable;
  * Confined to the node thread, except for the getters.
  */
 public final class VipLeadershipFollower {
-  private final boolean follows;
+  private final boolean enabled;
   private final String self;
-  private final Duration pause;
-  private final Transfers transfers;
-  private final HoldDown holdDown;
+  private final Duration holdDownTime;
+  private final LeadershipTransferCoordinator transfers;
+  private final VipHoldDown holdDown;
   private volatile long moves;
   private volatile @Nullable Warning warning;
 
-  public VipLeadershipFollower(NodeConfig config, NodeTuning tuning, Transfers transfers) {
+  public VipLeadershipFollower(
+      NodeConfig config, NodeTuning tuning, LeadershipTransferCoordinator transfers) {
     NodeConfig.Following following = config.promotion().following();
-    this.follows = following.leadership() && !config.witness();
+    this.enabled = following.leadership() && !config.witness();
     this.self = config.name();
-    this.pause = following.holdDown();
+    this.holdDownTime = following.holdDown();
     this.transfers = transfers;
-    this.holdDown = new HoldDown(tuning.settle(), following.holdDown());
+    this.holdDown = new VipHoldDown(tuning.vipSettleTime(), following.holdDown());
   }
 
   public @Nullable Warning warning() {
@@ -35,7 +36,7 @@ public final class VipLeadershipFollower {
   }
 
   /** Returns how often the VIP has arrived at or left this host. */
-  public long moves() {
+  public long vipMoveCount() {
     return moves;
   }
 
@@ -48,19 +49,19 @@ public final class VipLeadershipFollower {
   public void tick(LogStatus status, boolean holds) {
     long now = System.nanoTime();
     // Where the VIP follows the leader, a move that matches a change of leader is expected.
-    boolean expected = !follows && (holds ? self.equals(status.leader()) : isLedByAnother(status));
-    holdDown.look(holds, expected, now);
-    moves = holdDown.moves();
+    boolean expected = !enabled && (holds ? self.equals(status.leader()) : isLedByAnother(status));
+    holdDown.update(holds, expected, now);
+    moves = holdDown.moveCount();
     warning =
-        holdDown.flaps()
+        holdDown.isFlapping()
             ? WarningCatalogue.VIP_FLAPS.with(
                 "The VIP keeps moving to and from this host. Leadership follows only after the VIP"
                     + " has stayed for "
-                    + pause.toMillis()
+                    + holdDownTime.toMillis()
                     + " ms.")
             : null;
-    if (follows && holdDown.isFollowed(now) && isLedByAnother(status)) {
-      transfers.ask(self, "this member holds the VIP", pause);
+    if (enabled && holdDown.isStableHere(now) && isLedByAnother(status)) {
+      transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
     }
   }
 

@@ -2,9 +2,9 @@ package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.base.OutOfService;
+import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.TransferDelay;
-import io.ssyncd.node.leader.Transfers;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -22,15 +22,15 @@ public final class LeadershipControl {
 
   private final NodeConfig config;
   private final TransferDelay transferDelay;
-  private final Transfers transfers;
-  private final OutOfService maintenanceMode;
+  private final LeadershipTransferCoordinator transfers;
+  private final MaintenanceModeFlag maintenanceMode;
   private final Runnable onMaintenanceModeSet;
 
   LeadershipControl(
       NodeConfig config,
       TransferDelay transferDelay,
-      Transfers transfers,
-      OutOfService maintenanceMode,
+      LeadershipTransferCoordinator transfers,
+      MaintenanceModeFlag maintenanceMode,
       Runnable onMaintenanceModeSet) {
     this.config = config;
     this.transferDelay = transferDelay;
@@ -41,10 +41,10 @@ public final class LeadershipControl {
 
   /** See {@link SyncNode#transfer}. The transfer starts when {@link TransferDelay} allows it. */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
-    CompletableFuture<Void> delay = transferDelay.before(member);
+    CompletableFuture<Void> delay = transferDelay.whenTransferAllowed(member);
     return delay.isDone()
-        ? transfers.to(member)
-        : delay.thenCompose(elapsed -> transfers.to(member));
+        ? transfers.transferTo(member)
+        : delay.thenCompose(elapsed -> transfers.transferTo(member));
   }
 
   /** See {@link SyncNode#takeOutOfService}. Blocks while the setting is written to disk. */
@@ -53,7 +53,7 @@ public final class LeadershipControl {
       throw new IllegalArgumentException(
           "A witness serves no clients, so it has no maintenance mode.");
     }
-    maintenanceMode.set(enabled);
+    maintenanceMode.setEnabled(enabled);
     log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");
     onMaintenanceModeSet.run();
   }

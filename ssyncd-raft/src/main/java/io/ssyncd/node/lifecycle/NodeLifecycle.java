@@ -14,7 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts a node once, gives access to its {@link NodeParts}, and stops it once. The parts stay
+ * Starts a node once, gives access to its {@link NodeComponents}, and stops it once. The parts stay
  * accessible after {@link #close}, so that the last status can still be read.
  *
  * <p>Thread-safe. {@link #start} and {@link #close} block the calling thread.
@@ -26,7 +26,7 @@ public final class NodeLifecycle {
   /** Assembles the node's parts once its data directory is open. */
   @FunctionalInterface
   public interface PartsFactory {
-    NodeParts create(DataDirectory directory);
+    NodeComponents create(DataDirectory directory);
   }
 
   private final NodeConfig config;
@@ -35,7 +35,7 @@ public final class NodeLifecycle {
   private final AtomicBoolean closed = new AtomicBoolean();
 
   /** Null before the start and after a failed start. */
-  private volatile @Nullable NodeParts parts;
+  private volatile @Nullable NodeComponents parts;
 
   public NodeLifecycle(NodeConfig config) {
     this.config = config;
@@ -52,17 +52,17 @@ public final class NodeLifecycle {
             config.log().cluster(),
             config.name(),
             config.log().pairing().filter(LogConfig.Pairing::alone).isPresent());
-    NodeParts created = factory.create(directory);
+    NodeComponents created = factory.create(directory);
     parts = created;
     try {
-      created.ticks.begin();
+      created.ticks.beforeLogStart();
       created.raft.start(created.table, new RaftEventForwarder(created.ticks));
     } catch (LogRefusedException | RuntimeException e) {
       parts = null;
-      new NodeEnd(created).end();
+      new NodeShutdown(created).closeComponents();
       throw e;
     }
-    created.ticks.joined();
+    created.ticks.afterLogStart();
   }
 
   /**
@@ -70,8 +70,8 @@ public final class NodeLifecycle {
    *
    * @throws IllegalStateException if the node has not been started or its start failed
    */
-  public NodeParts requireStarted() {
-    NodeParts current = parts;
+  public NodeComponents requireStarted() {
+    NodeComponents current = parts;
     if (current == null) {
       throw new IllegalStateException("This SyncNode has not been started.");
     }
@@ -85,29 +85,29 @@ public final class NodeLifecycle {
 
   /** See {@link SyncNode#close}. Only the first call has an effect. */
   public void close() {
-    NodeParts current = parts;
+    NodeComponents current = parts;
     if (!closed.compareAndSet(false, true) || current == null) {
       return;
     }
-    NodeEnd shutdown = new NodeEnd(current);
-    shutdown.quiet();
+    NodeShutdown shutdown = new NodeShutdown(current);
+    shutdown.drainIngest();
     shutdown.handOverVip();
     current.raft.close();
-    shutdown.end();
+    shutdown.closeComponents();
     log.info("Member {} has stopped.", config.name());
   }
 
   /** Passes role changes and halts to the node. The Raft log calls it on its own thread. */
   private final class RaftEventForwarder implements LogListener {
-    private final NodeTicks ticks;
+    private final NodeEventDispatcher ticks;
 
-    RaftEventForwarder(NodeTicks ticks) {
+    RaftEventForwarder(NodeEventDispatcher ticks) {
       this.ticks = ticks;
     }
 
     @Override
     public void roleChanged(Role role, long term) {
-      ticks.roleChanged(role, term);
+      ticks.onRoleChanged(role, term);
     }
 
     @Override
@@ -117,7 +117,7 @@ public final class NodeLifecycle {
 
     @Override
     public void halted(String reason) {
-      ticks.halted(reason);
+      ticks.onHalted(reason);
       haltReason.complete(reason);
     }
   }

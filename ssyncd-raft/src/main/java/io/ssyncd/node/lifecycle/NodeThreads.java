@@ -12,9 +12,10 @@ import io.ssyncd.node.base.NodeLoop;
  * @param ingest batches changes and proposes them to the Raft log
  * @param watch polls the operating system, mainly for the VIP
  * @param track writes keepalived's track file
- * @param keep saves when the replica was last up to date
+ * @param persistence saves when the replica was last up to date
  */
-record NodeThreads(NodeLoop node, NodeLoop ingest, NodeLoop watch, NodeLoop track, NodeLoop keep)
+record NodeThreads(
+    NodeLoop node, NodeLoop ingest, NodeLoop watch, NodeLoop track, NodeLoop persistence)
     implements AutoCloseable {
 
   static NodeThreads of(String member) {
@@ -33,6 +34,6 @@ record NodeThreads(NodeLoop node, NodeLoop ingest, NodeLoop watch, NodeLoop trac
     ingest.close();
     watch.close();
     track.close();
-    keep.close();
+    persistence.close();
   }
 }

@@ -37,7 +37,7 @@ final class StallWatch {
 
   private static final Logger log = LoggerFactory.getLogger(StallWatch.class);
 
-  private final NodeParts parts;
+  private final NodeComponents parts;
   private final @Nullable HeartbeatFile heartbeat;
   private final long maxMissed;
   private final AtomicInteger missed = new AtomicInteger();
@@ -49,7 +49,7 @@ final class StallWatch {
   private boolean stalled;
   private long nextTransferNanos = System.nanoTime();
 
-  StallWatch(NodeParts parts) {
+  StallWatch(NodeComponents parts) {
     this.parts = parts;
     this.heartbeat = HeartbeatFile.of(parts.config).orElse(null);
     Duration timeouts = parts.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
@@ -58,8 +58,8 @@ final class StallWatch {
 
   void begin() {
     if (!parts.config.witness()) {
-      parts.threads.node().every(INTERVAL, this::beat);
-      parts.threads.watch().every(INTERVAL, this::check);
+      parts.threads.node().scheduleRepeating(INTERVAL, this::beat);
+      parts.threads.watch().scheduleRepeating(INTERVAL, this::check);
     }
   }
 
@@ -106,7 +106,7 @@ final class StallWatch {
 
   private void yieldVip() {
     boolean leads = stalled && parts.raft.status().role() == Role.LEADER;
-    parts.track.stalled(stalled && !leads);
+    parts.track.setStalled(stalled && !leads);
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
       parts.successors.bestWhere(this::canServe, parts.raft.status()).ifPresent(this::handOver);
     }

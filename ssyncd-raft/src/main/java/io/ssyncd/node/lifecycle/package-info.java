@@ -1,6 +1,6 @@
 /**
  * Wires up a member's components, drives their periodic work and shuts them down in order. Internal
- * API. Start with {@link NodeParts}.
+ * API. Start with {@link NodeComponents}.
  */
 @NullMarked
 package io.ssyncd.node.lifecycle;

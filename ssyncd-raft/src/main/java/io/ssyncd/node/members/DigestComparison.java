@@ -30,9 +30,13 @@ final class DigestComparison {
   /**
    * The digest that one member last reported.
    *
-   * @param first whether this member's digest wins a tied vote, which is true for the leader
+   * @param winsTies whether this member's digest wins a tied vote, which is true for the leader
    */
-  record Told(String member, boolean reachable, boolean first, Notice.@Nullable Marked mark) {}
+  record ReportedDigest(
+      String member,
+      boolean reachable,
+      boolean winsTies,
+      MemberStatusMessage.@Nullable StateDigest mark) {}
 
   private static final MarkedScopes.Marked NOTHING = new MarkedScopes.Marked(0, "0".repeat(16));
 
@@ -41,21 +45,24 @@ final class DigestComparison {
    * highest reported index. The most common digest counts as correct, and the leader's breaks a
    * tie.
    *
-   * @param least the lowest acceptable index; 0 for any
+   * @param minIndex the lowest acceptable index; 0 for any
    */
-  static DigestReport of(List<Told> told, long least) {
-    long index = index(told, least);
-    List<Told> compared = told.stream().filter(each -> at(each, index)).toList();
-    String right = mostly(compared, each -> marked(each).digest());
+  static DigestReport of(List<ReportedDigest> reports, long minIndex) {
+    long index = chooseIndex(reports, minIndex);
+    List<ReportedDigest> compared =
+        reports.stream().filter(each -> hasReportedAt(each, index)).toList();
+    String majorityDigest = mostCommonDigest(compared, each -> requireDigest(each).digest());
     List<Member> members = new ArrayList<>();
-    for (Told each : told) {
-      Notice.Marked mark = each.mark();
+    for (ReportedDigest each : reports) {
+      MemberStatusMessage.StateDigest mark = each.mark();
       Result result =
           !each.reachable()
               ? Result.UNREACHABLE
-              : !at(each, index)
+              : !hasReportedAt(each, index)
                   ? Result.BEHIND
-                  : marked(each).digest().equals(right) ? Result.EQUAL : Result.DIFFERS;
+                  : requireDigest(each).digest().equals(majorityDigest)
+                      ? Result.EQUAL
+                      : Result.DIFFERS;
       members.add(
           new Member(
               each.member(),
@@ -63,14 +70,15 @@ final class DigestComparison {
               mark == null ? null : mark.index(),
               mark == null ? null : mark.digest()));
     }
-    return new DigestReport(compared.isEmpty() ? 0 : index, right, members, scopes(compared));
+    return new DigestReport(
+        compared.isEmpty() ? 0 : index, majorityDigest, members, compareScopes(compared));
   }
 
-  private static long index(List<Told> told, long least) {
+  private static long chooseIndex(List<ReportedDigest> reports, long minIndex) {
     SortedMap<Long, Integer> members = new TreeMap<>(Collections.reverseOrder());
-    for (Told each : told) {
-      Notice.Marked mark = each.mark();
-      if (each.reachable() && mark != null && mark.index() >= least) {
+    for (ReportedDigest each : reports) {
+      MemberStatusMessage.StateDigest mark = each.mark();
+      if (each.reachable() && mark != null && mark.index() >= minIndex) {
         members.merge(mark.index(), 1, Integer::sum);
       }
     }
@@ -82,44 +90,47 @@ final class DigestComparison {
     return shared.orElse(members.isEmpty() ? 0 : members.firstKey());
   }
 
-  private static boolean at(Told each, long index) {
-    Notice.Marked mark = each.mark();
+  private static boolean hasReportedAt(ReportedDigest each, long index) {
+    MemberStatusMessage.StateDigest mark = each.mark();
     return each.reachable() && mark != null && mark.index() == index;
   }
 
-  private static Notice.Marked marked(Told each) {
+  private static MemberStatusMessage.StateDigest requireDigest(ReportedDigest each) {
     return java.util.Objects.requireNonNull(each.mark(), "compared");
   }
 
-  private static @Nullable String mostly(List<Told> of, Function<Told, String> digest) {
+  private static @Nullable String mostCommonDigest(
+      List<ReportedDigest> of, Function<ReportedDigest, String> digest) {
     Map<String, Long> votes =
         of.stream().collect(Collectors.groupingBy(digest, TreeMap::new, Collectors.counting()));
     long most = votes.values().stream().mapToLong(Long::longValue).max().orElse(0);
     return of.stream()
-        .sorted((a, b) -> Boolean.compare(b.first(), a.first()))
+        .sorted((a, b) -> Boolean.compare(b.winsTies(), a.winsTies()))
         .map(digest)
         .filter(each -> votes.getOrDefault(each, 0L) == most)
         .findFirst()
         .orElse(null);
   }
 
-  private static List<ScopeDigests> scopes(List<Told> compared) {
+  private static List<ScopeDigests> compareScopes(List<ReportedDigest> compared) {
     SortedSet<Scope> all = new TreeSet<>();
-    compared.forEach(each -> all.addAll(marked(each).scopes().keySet()));
+    compared.forEach(each -> all.addAll(requireDigest(each).scopes().keySet()));
     List<ScopeDigests> scopes = new ArrayList<>();
     for (Scope scope : all) {
-      List<Told> telling = compared.stream().filter(each -> of(each, scope) != null).toList();
-      String right =
-          mostly(telling, each -> java.util.Objects.requireNonNull(of(each, scope)).digest());
+      List<ReportedDigest> telling =
+          compared.stream().filter(each -> of(each, scope) != null).toList();
+      String majorityDigest =
+          mostCommonDigest(
+              telling, each -> java.util.Objects.requireNonNull(of(each, scope)).digest());
       List<ScopeDigest> members = new ArrayList<>();
-      for (Told each : compared) {
+      for (ReportedDigest each : compared) {
         MarkedScopes.Marked found = of(each, scope);
         members.add(
             found == null
                 ? new ScopeDigest(each.member(), Result.UNKNOWN, null, null)
                 : new ScopeDigest(
                     each.member(),
-                    found.digest().equals(right) ? Result.EQUAL : Result.DIFFERS,
+                    found.digest().equals(majorityDigest) ? Result.EQUAL : Result.DIFFERS,
                     found.records(),
                     found.digest()));
       }
@@ -132,13 +143,13 @@ final class DigestComparison {
    * Returns a member's digest for a farm, table or map, or null if it was not reported. A complete
    * report omits only empty ones.
    */
-  private static MarkedScopes.@Nullable Marked of(Told each, Scope scope) {
-    Notice.Marked mark = marked(each);
-    return mark.scopes().getOrDefault(scope, mark.whole() ? NOTHING : null);
+  private static MarkedScopes.@Nullable Marked of(ReportedDigest each, Scope scope) {
+    MemberStatusMessage.StateDigest mark = requireDigest(each);
+    return mark.scopes().getOrDefault(scope, mark.scopesComplete() ? NOTHING : null);
   }
 
   /** Describes which members differ and where, such as {@code lb1, lb2 versus lb3, in http f1}. */
-  static String difference(DigestReport report) {
+  static String describeDifference(DigestReport report) {
     Map<String, List<String>> byDigest = new TreeMap<>();
     for (Member member : report.members()) {
       if (member.result() == Result.EQUAL || member.result() == Result.DIFFERS) {
@@ -162,7 +173,7 @@ final class DigestComparison {
   }
 
   /** Returns whether the member's digest differs from the majority's. */
-  static boolean isOff(DigestReport report, String member) {
+  static boolean hasDiverged(DigestReport report, String member) {
     return report.members().stream()
         .anyMatch(each -> each.name().equals(member) && each.result() == Result.DIFFERS);
   }
@@ -170,8 +181,8 @@ final class DigestComparison {
   /**
    * Returns whether a reachable member has not yet reported a digest at or after the given index.
    */
-  static boolean waits(DigestReport report, long least) {
-    return report.index() < least
+  static boolean isIncomplete(DigestReport report, long minIndex) {
+    return report.index() < minIndex
         || report.members().stream().anyMatch(member -> member.result() == Result.BEHIND);
   }
 }

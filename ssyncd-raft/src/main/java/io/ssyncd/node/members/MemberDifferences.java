@@ -23,21 +23,22 @@ public final class MemberDifferences {
     if (config.pairing().isPresent()) {
       return Optional
           .empty(); // Pair mode has no configured member list, so the comparison below applies only
-                    // to
+      // to
       // configuration files.
     }
-    SortedMap<String, LogMember> real = new TreeMap<>();
-    members.forEach(member -> real.put(member.name(), member));
+    SortedMap<String, LogMember> actualMembers = new TreeMap<>();
+    members.forEach(member -> actualMembers.put(member.name(), member));
     List<String> all = new ArrayList<>();
-    for (Map.Entry<String, MemberAddress> named : config.members().entrySet()) {
-      LogMember member = real.remove(named.getKey());
+    for (Map.Entry<String, MemberAddress> configured : config.members().entrySet()) {
+      LogMember member = actualMembers.remove(configured.getKey());
       if (member == null) {
-        all.add(named.getKey() + " is in the file but is not a member");
+        all.add(configured.getKey() + " is in the file but is not a member");
       } else {
-        compare(named.getValue(), member, all);
+        compare(configured.getValue(), member, all);
       }
     }
-    real.values()
+    actualMembers
+        .values()
         .forEach(
             member ->
                 all.add(
@@ -55,16 +56,16 @@ public final class MemberDifferences {
                     + "."));
   }
 
-  private static void compare(MemberAddress named, LogMember member, List<String> all) {
-    if (!named.text().equals(member.address())) {
+  private static void compare(MemberAddress configured, LogMember member, List<String> all) {
+    if (!configured.text().equals(member.address())) {
       all.add(
           member.name()
               + " has the address "
               + member.address()
               + ", but the file says "
-              + named.text());
+              + configured.text());
     }
-    if (named.witness() != member.witness()) {
+    if (configured.witness() != member.witness()) {
       all.add(
           member.name()
               + (member.witness()

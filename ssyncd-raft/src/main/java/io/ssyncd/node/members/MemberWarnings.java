@@ -4,9 +4,9 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.readiness.ReadinessLog;
-import io.ssyncd.node.warning.Subjects;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningSubjects;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,15 +25,15 @@ import org.jspecify.annotations.Nullable;
  * @param self this member's name
  * @param clockLimit the clock offset above which a warning is raised
  * @param failure returns why a member is unreachable, or null if unknown
- * @param told the members with their latest status messages
+ * @param peers the members with their latest status messages
  */
 record MemberWarnings(
     String self,
     Duration clockLimit,
     Function<String, @Nullable String> failure,
-    List<Members.Known> told) {
+    List<ClusterMemberView.MemberInfo> peers) {
 
-  List<Warning> of(List<NodeStatus.MemberStatus> members) {
+  List<Warning> collect(List<NodeStatus.MemberStatus> members) {
     List<Warning> all = new ArrayList<>();
     for (NodeStatus.MemberStatus member : members) {
       if (!member.reachable()) {
@@ -46,8 +46,8 @@ record MemberWarnings(
                     + Optional.ofNullable(failure.apply(member.name()))
                         .map(why -> ": " + why)
                         .orElse(". This daemon's log gives the cause."),
-                WarningField.MEMBER.is(member.name())));
-      } else if (Members.behind(member)) {
+                WarningField.MEMBER.withValue(member.name())));
+      } else if (ClusterMemberView.exceedsLagLimit(member)) {
         all.add(
             WarningCatalogue.LAG.with(
                 member.name()
@@ -56,10 +56,10 @@ record MemberWarnings(
                     + " log entries and "
                     + member.lagMs()
                     + " ms behind the leader.",
-                WarningField.MEMBER.is(member.name())));
+                WarningField.MEMBER.withValue(member.name())));
       }
       Double offset = member.clockOffsetMs();
-      if (offset != null && Math.abs(offset) > Members.ms(clockLimit)) {
+      if (offset != null && Math.abs(offset) > ClusterMemberView.toMillis(clockLimit)) {
         all.add(
             WarningCatalogue.CLOCK_OFFSET.with(
                 "The clock of "
@@ -69,15 +69,15 @@ record MemberWarnings(
                     + " ms "
                     + (offset > 0 ? "ahead of" : "behind")
                     + " this host's clock. Record timestamps are corrected by this estimate.",
-                WarningField.MEMBER.is(member.name())));
+                WarningField.MEMBER.withValue(member.name())));
       }
     }
-    outOfService(members).forEach(all::add);
-    unprepared().forEach(all::add);
-    refused().forEach(all::add);
-    vipTwice().ifPresent(all::add);
-    all.addAll(configurations());
-    members.forEach(member -> notReady(member, all));
+    maintenanceWarnings(members).forEach(all::add);
+    unpreparedWarnings().forEach(all::add);
+    vipRefusedWarnings().forEach(all::add);
+    duplicateVipWarning().ifPresent(all::add);
+    all.addAll(configMismatchWarnings());
+    members.forEach(member -> addNotReadyWarnings(member, all));
     return all;
   }
 
@@ -85,7 +85,7 @@ record MemberWarnings(
    * Adds a warning for each readiness problem of a member. Skips 1.0.0 members, which do not report
    * readiness.
    */
-  private static void notReady(NodeStatus.MemberStatus member, List<Warning> to) {
+  private static void addNotReadyWarnings(NodeStatus.MemberStatus member, List<Warning> to) {
     MemberReadiness readiness = member.readiness();
     if (readiness == null || !readiness.reported()) {
       return;
@@ -97,30 +97,31 @@ record MemberWarnings(
             (subject, its) ->
                 to.add(
                     WarningCatalogue.NOT_READY.with(
-                        ReadinessLog.sentence(member.name(), subject, its),
-                        WarningField.MEMBER.is(member.name()),
-                        WarningField.SUBJECT.is(subject),
-                        WarningField.STATE.is(its.state().word()),
-                        WarningField.IMPACT.is(its.impact().word()))));
+                        ReadinessLog.describeProblem(member.name(), subject, its),
+                        WarningField.MEMBER.withValue(member.name()),
+                        WarningField.SUBJECT.withValue(subject),
+                        WarningField.STATE.withValue(its.state().word()),
+                        WarningField.IMPACT.withValue(its.impact().word()))));
   }
 
-  private Stream<Warning> outOfService(List<NodeStatus.MemberStatus> members) {
-    return told.stream()
-        .filter(known -> known.readiness().isOutOfService())
+  private Stream<Warning> maintenanceWarnings(List<NodeStatus.MemberStatus> members) {
+    return peers.stream()
+        .filter(known -> known.readiness().isInMaintenance())
         .map(
             known ->
                 WarningCatalogue.OUT_OF_SERVICE.with(
                     known.member().name()
                         + " is in maintenance mode. "
-                        + (leads(known, members)
+                        + (isLeader(known, members)
                             ? "It is the leader only because no other member can lead, so no member"
                                 + " serves clients."
                             : "It still replicates, but will not become leader or take the VIP."),
-                    WarningField.SUBJECT.is("maintenance"),
-                    WarningField.MEMBER.is(known.member().name())));
+                    WarningField.SUBJECT.withValue("maintenance"),
+                    WarningField.MEMBER.withValue(known.member().name())));
   }
 
-  private static boolean leads(Members.Known known, List<NodeStatus.MemberStatus> members) {
+  private static boolean isLeader(
+      ClusterMemberView.MemberInfo known, List<NodeStatus.MemberStatus> members) {
     return members.stream()
         .anyMatch(
             each -> each.name().equals(known.member().name()) && "leader".equals(each.role()));
@@ -130,8 +131,8 @@ record MemberWarnings(
    * Warns about other members whose Pound would refuse sessions. The local endpoints report this
    * member's own problems in more detail.
    */
-  private Stream<Warning> unprepared() {
-    return told.stream()
+  private Stream<Warning> unpreparedWarnings() {
+    return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(known -> !known.health().farms(FarmHealth.Problem.UNPREPARED).isEmpty())
         .map(
@@ -143,27 +144,27 @@ record MemberWarnings(
                         + String.join(", ", known.health().farms(FarmHealth.Problem.UNPREPARED))
                         + ", and those clients would get new backends. Make sure that pound.cfg is"
                         + " equal on all members, then restart that Pound.",
-                    WarningField.MEMBER.is(known.member().name())));
+                    WarningField.MEMBER.withValue(known.member().name())));
   }
 
-  private Stream<Warning> refused() {
-    return told.stream()
+  private Stream<Warning> vipRefusedWarnings() {
+    return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(known -> known.health().problems().containsKey(FarmHealth.VIP))
         .map(
             known ->
                 WarningCatalogue.VIP_REFUSED.with(
                     known.name() + " cannot take the VIP.",
-                    WarningField.MEMBER.is(known.member().name())));
+                    WarningField.MEMBER.withValue(known.member().name())));
   }
 
   /**
    * Warns if several hosts hold the VIP, which happens after a VRRP split brain or when keepalived
    * was killed.
    */
-  private Optional<Warning> vipTwice() {
+  private Optional<Warning> duplicateVipWarning() {
     List<String> holders =
-        told.stream()
+        peers.stream()
             .filter(known -> known.member().reachable() && known.holdsVip())
             .map(known -> known.member().name())
             .sorted()
@@ -177,10 +178,10 @@ record MemberWarnings(
                     + ". Clients may reach any of them."));
   }
 
-  private List<Warning> configurations() {
+  private List<Warning> configMismatchWarnings() {
     Map<String, Map<String, TreeSet<String>>> byFarm = new TreeMap<>();
-    for (Members.Known known : told) {
-      Notice notice = known.notice();
+    for (ClusterMemberView.MemberInfo known : peers) {
+      MemberStatusMessage notice = known.notice();
       if (notice != null && known.member().reachable()) {
         notice
             .configurations()
@@ -207,7 +208,7 @@ record MemberWarnings(
                             .reduce((a, b) -> a + " versus " + b)
                             .orElse("")
                         + ".",
-                    WarningField.SUBJECT.is(Subjects.of(Feed.farm(farm)))));
+                    WarningField.SUBJECT.withValue(WarningSubjects.of(Feed.farm(farm)))));
           }
         });
     return all;

@@ -52,19 +52,19 @@ final class ReadinessCodec {
     ByteBuffer to = ByteBuffer.allocate(MAX_BYTES);
     int next = 0;
     for (; next < subjects.size() && to.remaining() >= 2 * MAX_SUBJECT_BYTES; next++) {
-      put(to, subjects.get(next), readiness.get(subjects.get(next)));
+      putSubject(to, subjects.get(next), readiness.get(subjects.get(next)));
     }
     List<Readiness> omitted =
         subjects.stream().skip(next).map(readiness::get).filter(Readiness::isProblem).toList();
     if (!omitted.isEmpty()) {
       String reason =
           omitted.size() + " more checks failed; run ssyncdctl status on that member to list them";
-      put(to, OVERFLOW, Readiness.of(omitted.get(0).impact(), reason));
+      putSubject(to, OVERFLOW, Readiness.of(omitted.get(0).impact(), reason));
     }
     return Arrays.copyOf(to.array(), to.position());
   }
 
-  private static void put(ByteBuffer to, String subject, Readiness readiness) {
+  private static void putSubject(ByteBuffer to, String subject, Readiness readiness) {
     putText(to, subject);
     to.put((byte) IMPACTS.indexOf(readiness.impact()));
     if (readiness.impact() != Readiness.Impact.NONE) {
@@ -96,7 +96,7 @@ final class ReadinessCodec {
   static MemberReadiness decode(ByteBuffer from) {
     Map<String, Readiness> subjects = new TreeMap<>();
     while (from.hasRemaining()) {
-      String subject = text(from);
+      String subject = readText(from);
       int code = from.get() & 0xff;
       if (code == 0) {
         subjects.put(subject, Readiness.READY);
@@ -107,12 +107,12 @@ final class ReadinessCodec {
       boolean deliberate = from.get() != 0;
       long backlog = Integer.toUnsignedLong(from.getInt());
       Duration estimate = Duration.ofMillis(Integer.toUnsignedLong(from.getInt()));
-      subjects.put(subject, new Readiness(impact, text(from), backlog, estimate, deliberate));
+      subjects.put(subject, new Readiness(impact, readText(from), backlog, estimate, deliberate));
     }
     return MemberReadiness.of(subjects);
   }
 
-  private static String text(ByteBuffer from) {
+  private static String readText(ByteBuffer from) {
     byte[] bytes = new byte[from.get() & 0xff];
     from.get(bytes);
     return new String(bytes, StandardCharsets.UTF_8);

@@ -32,30 +32,30 @@ public final class UpgradeGate implements Proposer.Gate {
    * A member that has not reported for this long after the daemon started is listed as blocking an
    * upgrade.
    */
-  public static final Duration PATIENCE = Duration.ofMinutes(5);
+  public static final Duration UNREACHABLE_GRACE_PERIOD = Duration.ofMinutes(5);
 
   /**
    * How long a negative result is cached, because an import repeats the check for every session.
    */
-  private static final Duration EVERY = Duration.ofMillis(200);
+  private static final Duration RECHECK_INTERVAL = Duration.ofMillis(200);
 
-  private final Members members;
+  private final ClusterMemberView members;
   private final SessionTable table;
-  private final SortedSet<Integer> reads;
+  private final SortedSet<Integer> supportedFormats;
   private final long begunNanos = System.nanoTime();
-  private final Map<Integer, Look> looks = new HashMap<>();
+  private final Map<Integer, CachedCheck> cachedChecks = new HashMap<>();
   private long epoch = -1;
 
   /**
    * The cached result of checking whether all members support a format, valid within the current
    * epoch.
    */
-  private record Look(boolean open, long atNanos) {}
+  private record CachedCheck(boolean open, long atNanos) {}
 
   /**
    * @param services the codes of this member's cluster services, such as file sets and datasets
    */
-  public UpgradeGate(Members members, SessionTable table, Collection<Integer> services) {
+  public UpgradeGate(ClusterMemberView members, SessionTable table, Collection<Integer> services) {
     this.members = members;
     this.table = table;
     SortedSet<Integer> forms = new TreeSet<>(services);
@@ -65,12 +65,14 @@ public final class UpgradeGate implements Proposer.Gate {
         forms.add(kind.code());
       }
     }
-    this.reads = Collections.unmodifiableSortedSet(forms);
+    this.supportedFormats = Collections.unmodifiableSortedSet(forms);
   }
 
-  /** Returns the log entry formats that this member supports, for its {@link Notice}. */
-  public SortedSet<Integer> reads() {
-    return reads;
+  /**
+   * Returns the log entry formats that this member supports, for its {@link MemberStatusMessage}.
+   */
+  public SortedSet<Integer> supportedFormats() {
+    return supportedFormats;
   }
 
   /** Whether records of a kind may be proposed. */
@@ -79,20 +81,22 @@ public final class UpgradeGate implements Proposer.Gate {
   }
 
   /** Returns whether log entries of the given format may be proposed. */
-  public synchronized boolean isOpen(int form) {
+  public synchronized boolean isOpen(int formatCode) {
     long now = table.epoch();
     if (now != epoch) {
       epoch = now;
-      looks.clear();
+      cachedChecks.clear();
     }
     long at = System.nanoTime();
-    Look before = looks.get(form);
-    if (before != null && (before.open() || at - before.atNanos() < EVERY.toNanos())) {
+    CachedCheck before = cachedChecks.get(formatCode);
+    if (before != null && (before.open() || at - before.atNanos() < RECHECK_INTERVAL.toNanos())) {
       return before.open();
     }
-    boolean mayLook = form != LABELS || before == null;
-    boolean open = members.notReading(form).isEmpty() || mayLook && isHeld(form);
-    looks.put(form, new Look(open, at));
+    boolean mayLook = formatCode != LABELS || before == null;
+    boolean open =
+        members.membersNotConfirmingFormat(formatCode).isEmpty()
+            || mayLook && isAlreadyInUse(formatCode);
+    cachedChecks.put(formatCode, new CachedCheck(open, at));
     return open;
   }
 
@@ -100,13 +104,13 @@ public final class UpgradeGate implements Proposer.Gate {
    * Returns whether the replicated state already uses a format. The check for labels scans all
    * sessions, so it runs at most once per epoch.
    */
-  private boolean isHeld(int form) {
-    return form == LABELS
+  private boolean isAlreadyInUse(int formatCode) {
+    return formatCode == LABELS
         ? table.counts().keySet().stream()
             .filter(scope -> scope.kind().isProxy())
             .flatMap(scope -> table.records(scope).stream())
             .anyMatch(record -> record.key().isLabelled())
-        : table.forms().contains(form);
+        : table.forms().contains(formatCode);
   }
 
   /**
@@ -116,16 +120,19 @@ public final class UpgradeGate implements Proposer.Gate {
    */
   @Override
   public void admit(byte[] entry) throws LogUnavailableException {
-    for (int form : EntryCodec.forms(entry)) {
-      if (!isOpen(form)) {
+    for (int formatCode : EntryCodec.forms(entry)) {
+      if (!isOpen(formatCode)) {
         String why =
-            Kind.isCode(form)
-                ? Kind.ofCode(form).word()
+            Kind.isCode(formatCode)
+                ? Kind.ofCode(formatCode).word()
                     + " records cannot be replicated until every member supports them"
                 : "This operation requires every member to run this release. For file sets and"
                     + " datasets, every ssyncd.conf also needs a files or data section";
         throw new LogUnavailableException(
-            why + ". Waiting for: " + String.join(", ", members.notReading(form)) + ".");
+            why
+                + ". Waiting for: "
+                + String.join(", ", members.membersNotConfirmingFormat(formatCode))
+                + ".");
       }
     }
   }
@@ -133,17 +140,20 @@ public final class UpgradeGate implements Proposer.Gate {
   /**
    * Returns the members that block a new log entry format, for display. Members on an older release
    * are always listed. A leader also lists members that have not reported, once a format was
-   * requested. For labels, it does so only after {@link #PATIENCE}, because those sessions are
-   * still replicated meanwhile. Cluster services report their own mismatches.
+   * requested. For labels, it does so only after {@link #UNREACHABLE_GRACE_PERIOD}, because those
+   * sessions are still replicated meanwhile. Cluster services report their own mismatches.
    */
-  public List<String> awaited(boolean leads, long nowNanos) {
-    boolean patient = nowNanos - begunNanos < PATIENCE.toNanos();
+  public List<String> membersBlockingUpgrade(boolean leads, long nowNanos) {
+    boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();
     Function<Integer, List<String>> whom =
-        form ->
-            patient && form == LABELS || !leads || !isWanted(form) || isOpen(form)
-                ? members.older(form)
-                : members.notReading(form);
-    return reads.headSet(EntryCodec.FIRST_SERVICE).stream()
+        formatCode ->
+            inGracePeriod && formatCode == LABELS
+                    || !leads
+                    || !wasRequested(formatCode)
+                    || isOpen(formatCode)
+                ? members.membersLackingFormat(formatCode)
+                : members.membersNotConfirmingFormat(formatCode);
+    return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()
         .map(whom)
         .flatMap(List::stream)
         .distinct()
@@ -151,7 +161,7 @@ public final class UpgradeGate implements Proposer.Gate {
         .toList();
   }
 
-  private synchronized boolean isWanted(int form) {
-    return form == LABELS || looks.containsKey(form);
+  private synchronized boolean wasRequested(int formatCode) {
+    return formatCode == LABELS || cachedChecks.containsKey(formatCode);
   }
 }

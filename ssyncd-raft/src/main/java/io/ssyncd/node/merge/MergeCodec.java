@@ -29,16 +29,16 @@ final class MergeCodec {
 
   private MergeCodec() {}
 
-  static boolean isRequest(byte[] question) {
-    return question.length > 0 && question[0] == TAG;
+  static boolean isRequest(byte[] payload) {
+    return payload.length > 0 && payload[0] == TAG;
   }
 
-  static byte[] request(BatchBuilder puts) {
+  static byte[] encodeRequest(BatchBuilder puts) {
     byte[] batch = puts.encode("-", 1, 1);
     return ByteBuffer.allocate(1 + batch.length).put(TAG).put(batch).array();
   }
 
-  static List<SessionRecord> records(byte[] request) throws MalformedEntryException {
+  static List<SessionRecord> decodeRequest(byte[] request) throws MalformedEntryException {
     Entry entry = EntryCodec.decode(Arrays.copyOfRange(request, 1, request.length));
     if (!(entry instanceof Entry.Batch batch)) {
       throw new MalformedEntryException(0, "a merge request must contain a batch");
@@ -53,7 +53,7 @@ final class MergeCodec {
     return records;
   }
 
-  static byte[] response(boolean merged) {
+  static byte[] encodeResponse(boolean merged) {
     return new byte[] {(byte) (merged ? 1 : 0)};
   }
 

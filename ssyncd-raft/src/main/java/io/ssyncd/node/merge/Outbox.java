@@ -33,7 +33,7 @@ final class Outbox {
    */
   synchronized boolean put(SessionRecord record) {
     SessionRecord before = records.get(record.key());
-    long growth = weight(record) - (before == null ? 0 : weight(before));
+    long growth = estimateBytes(record) - (before == null ? 0 : estimateBytes(before));
     if ((before == null && records.size() >= maxKeys) || bytes + growth > MAX_BYTES) {
       overflows++;
       return false;
@@ -52,26 +52,26 @@ final class Outbox {
     return (queued != null && queued.usedMs() >= record.usedMs()) || put(record);
   }
 
-  /** Returns up to {@code most} of the oldest records without removing them. */
-  synchronized List<SessionRecord> peek(int most) {
-    return records.values().stream().limit(most).toList();
+  /** Returns up to {@code maxRecords} of the oldest records without removing them. */
+  synchronized List<SessionRecord> peek(int maxRecords) {
+    return records.values().stream().limit(maxRecords).toList();
   }
 
   /** Removes a record, unless another one has replaced it. */
   synchronized void remove(SessionRecord record) {
     if (records.remove(record.key(), record)) {
-      bytes -= weight(record);
+      bytes -= estimateBytes(record);
     }
   }
 
   /** Removes and returns the records that pass a test, which must be quick. */
-  synchronized List<SessionRecord> take(Predicate<SessionRecord> test) {
+  synchronized List<SessionRecord> removeMatching(Predicate<SessionRecord> test) {
     List<SessionRecord> taken = new ArrayList<>();
     for (Iterator<SessionRecord> each = records.values().iterator(); each.hasNext(); ) {
       SessionRecord record = each.next();
       if (test.test(record)) {
         each.remove();
-        bytes -= weight(record);
+        bytes -= estimateBytes(record);
         taken.add(record);
       }
     }
@@ -79,7 +79,7 @@ final class Outbox {
   }
 
   /** Removes the record of a key if it was last used at that time or earlier. */
-  synchronized void removeUpTo(SessionKey key, long usedMs) {
+  synchronized void removeIfNotNewerThan(SessionKey key, long usedMs) {
     SessionRecord queued = records.get(key);
     if (queued != null && queued.usedMs() <= usedMs) {
       remove(queued);
@@ -94,7 +94,7 @@ final class Outbox {
     return overflows;
   }
 
-  private static long weight(SessionRecord record) {
+  private static long estimateBytes(SessionRecord record) {
     return OVERHEAD + RecordCodec.size(record);
   }
 }

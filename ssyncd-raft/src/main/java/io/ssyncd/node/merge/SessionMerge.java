@@ -8,10 +8,10 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.clock.RecordsInOwnTime;
+import io.ssyncd.node.clock.LocalTimeTableView;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.vip.Traffic;
+import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
@@ -37,7 +37,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   /** The value used as the time since the VIP left if this host has never held it. */
   private static final Duration NEVER = Duration.ofDays(365 * 100);
 
-  private static final Duration VIP_LOOK_PAUSE = Duration.ofMillis(100);
+  private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
 
   /** The polling interval while records wait for the VIP to be detected or for a leader. */
   private static final Duration RECHECK = Duration.ofMillis(20);
@@ -56,18 +56,18 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final TableView table;
   private final LongSupplier aheadMs;
   private final BooleanSupplier readsLabels;
-  private final Traffic traffic;
+  private final LocalVipMonitor traffic;
   private final Supplier<@Nullable LeaderFeeds> leading;
   private final Threads threads;
 
-  private final SortedMap<Feed, Forwarder> forwarders = new ConcurrentSkipListMap<>();
-  private final AtomicBoolean woken = new AtomicBoolean();
+  private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
+  private final AtomicBoolean sendScheduled = new AtomicBoolean();
   private volatile @Nullable Long vipSeenNanos;
 
   /** Accessed only on the sender thread. */
   private boolean recheckScheduled;
 
-  private final AtomicBoolean lookingForVip = new AtomicBoolean();
+  private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
 
   /**
    * @param aheadMs how far the clock of the replicated records is ahead of this host's
@@ -80,12 +80,12 @@ public final class SessionMerge implements StatusPart, TableListener {
       TableView table,
       LongSupplier aheadMs,
       BooleanSupplier readsLabels,
-      Traffic traffic,
+      LocalVipMonitor traffic,
       Supplier<@Nullable LeaderFeeds> leading,
       Threads threads) {
     this.self = self;
     this.raft = raft;
-    this.table = new RecordsInOwnTime(table, aheadMs);
+    this.table = new LocalTimeTableView(table, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = readsLabels;
     this.traffic = traffic;
@@ -93,20 +93,22 @@ public final class SessionMerge implements StatusPart, TableListener {
     this.threads = threads;
   }
 
-  public void opened(LocalFeed local) {
-    if (local.source().supportsStandby()) {
-      FeedQueue queue = new FeedQueue(local, table, readsLabels, this::collected);
+  public void onFeedOpened(LocalFeed local) {
+    if (local.sourceStatus().supportsStandby()) {
+      FeedForwardingQueue queue =
+          new FeedForwardingQueue(local, table, readsLabels, this::onRecordCollected);
       String name = local.feed().toString();
       forwarders.put(
           local.feed(),
-          new Forwarder(name, queue, threads.sender(), this::ask, aheadMs, this::wake));
+          new RecordForwarder(
+              name, queue, threads.sender(), this::sendRequest, aheadMs, this::wake));
       local.standby().attach(queue);
       local.standby().tick(traffic.vip());
     }
   }
 
   /** Discards the feed's forwarding queue. Called on the node thread. */
-  public void closing(LocalFeed local) {
+  public void onFeedClosing(LocalFeed local) {
     forwarders.remove(local.feed());
   }
 
@@ -115,7 +117,7 @@ public final class SessionMerge implements StatusPart, TableListener {
    * when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    if (traffic.vip().here()) {
+    if (traffic.vip().mayBeHere()) {
       vipSeenNanos = System.nanoTime();
     }
     for (LocalFeed local : feeds) {
@@ -126,18 +128,18 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   private void wake() {
-    if (woken.compareAndSet(false, true)) {
-      threads.sender().execute(this::pump);
+    if (sendScheduled.compareAndSet(false, true)) {
+      threads.sender().execute(this::forwardPending);
     }
   }
 
-  private void pump() {
-    woken.set(false);
-    Duration vipGone = vipGone();
+  private void forwardPending() {
+    sendScheduled.set(false);
+    Duration vipGone = timeSinceVipLeft();
     String leader = raft.status().leader();
     boolean waiting = false;
-    for (Forwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().screen(vipGone);
+    for (RecordForwarder forwarder : forwarders.values()) {
+      waiting |= forwarder.queue().filterCollected(vipGone);
       if (leader != null) {
         forwarder.send(leader);
       }
@@ -148,8 +150,8 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
   }
 
-  private Duration vipGone() {
-    if (traffic.vip().here()) {
+  private Duration timeSinceVipLeft() {
+    if (traffic.vip().mayBeHere()) {
       return Duration.ZERO;
     }
     Long seen = vipSeenNanos;
@@ -161,8 +163,8 @@ public final class SessionMerge implements StatusPart, TableListener {
     wake();
   }
 
-  private CompletableFuture<byte[]> ask(String member, byte[] request) {
-    return member.equals(self) ? serve(request) : raft.ask(member, request);
+  private CompletableFuture<byte[]> sendRequest(String member, byte[] request) {
+    return member.equals(self) ? handleMergeRequest(request) : raft.ask(member, request);
   }
 
   /**
@@ -178,9 +180,12 @@ public final class SessionMerge implements StatusPart, TableListener {
     for (Mutation mutation : batch.mutations()) {
       if (mutation instanceof Mutation.Put put) {
         SessionKey key = put.session().key();
-        Forwarder forwarder = forwarders.get(Feed.of(key));
+        RecordForwarder forwarder = forwarders.get(Feed.of(key));
         if (forwarder != null) {
-          forwarder.queue().pending().removeUpTo(key, put.session().later(-ahead).usedMs());
+          forwarder
+              .queue()
+              .pending()
+              .removeIfNotNewerThan(key, put.session().later(-ahead).usedMs());
         }
       }
     }
@@ -190,25 +195,25 @@ public final class SessionMerge implements StatusPart, TableListener {
    * Wakes the sender for a new record. If the VIP is not known to be here, polls for it first,
    * because client traffic is often the first sign of its arrival.
    */
-  private void collected() {
-    if (traffic.vip().here()) {
+  private void onRecordCollected() {
+    if (traffic.vip().mayBeHere()) {
       wake();
-    } else if (lookingForVip.compareAndSet(false, true)) {
-      threads.watch().execute(this::lookForVip);
+    } else if (vipPollScheduled.compareAndSet(false, true)) {
+      threads.watch().execute(this::pollVip);
     }
   }
 
-  private void lookForVip() {
+  private void pollVip() {
     NodeLoop.Timer unused =
         threads
             .watch()
             .schedule(
-                VIP_LOOK_PAUSE,
+                VIP_POLL_PAUSE,
                 () -> {
-                  lookingForVip.set(false);
+                  vipPollScheduled.set(false);
                   wake();
                 });
-    traffic.look();
+    traffic.poll();
     wake();
   }
 
@@ -220,21 +225,21 @@ public final class SessionMerge implements StatusPart, TableListener {
    * Returns a request handler that serves merge requests and delegates all others to {@code
    * others}.
    */
-  public ReplicatedLog.Questions answering(ReplicatedLog.Questions others) {
-    return (from, question) ->
-        MergeCodec.isRequest(question) ? serve(question) : others.answer(from, question);
+  public ReplicatedLog.Questions chainRequestHandler(ReplicatedLog.Questions others) {
+    return (from, payload) ->
+        MergeCodec.isRequest(payload) ? handleMergeRequest(payload) : others.answer(from, payload);
   }
 
-  private CompletableFuture<byte[]> serve(byte[] request) {
+  private CompletableFuture<byte[]> handleMergeRequest(byte[] request) {
     List<SessionRecord> records;
     try {
-      records = MergeCodec.records(request);
+      records = MergeCodec.decodeRequest(request);
     } catch (MalformedEntryException e) {
       return CompletableFuture.failedFuture(e);
     }
     return CompletableFuture.completedFuture(records)
         .thenComposeAsync(this::merge, threads.node())
-        .thenApply(MergeCodec::response);
+        .thenApply(MergeCodec::encodeResponse);
   }
 
   private CompletableFuture<Boolean> merge(List<SessionRecord> records) {

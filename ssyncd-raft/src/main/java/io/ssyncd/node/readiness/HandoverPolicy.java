@@ -31,7 +31,7 @@ public final class HandoverPolicy {
    * After this long as a follower, a member resets its count of handovers that leadership itself
    * had caused.
    */
-  private static final Duration FORGET = Duration.ofMinutes(10);
+  private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
   private final long holdDownNanos;
   private final boolean clientsFollow;
@@ -41,7 +41,7 @@ public final class HandoverPolicy {
   private final Map<String, Problem> problems = new HashMap<>();
 
   /** The subjects whose problems ended or shrank when this member last stepped down. */
-  private final Map<String, Futile> futile = new HashMap<>();
+  private final Map<String, FutileHandoverCount> futile = new HashMap<>();
 
   /**
    * This member's problems at the last handover, kept until it is known whether stepping down
@@ -63,7 +63,7 @@ public final class HandoverPolicy {
    * Counts how often in a row a problem of this severity improved to {@code asFollower} after this
    * member stepped down.
    */
-  private record Futile(int level, int times, Readiness asFollower) {}
+  private record FutileHandoverCount(int level, int times, Readiness asFollower) {}
 
   /**
    * Creates the policy of a member without problems.
@@ -104,7 +104,7 @@ public final class HandoverPolicy {
     if (now - handoverNanos >= 2 * STABLE.toNanos()) {
       pause.reset();
     }
-    if (!leads && now - roleNanos >= FORGET.toNanos()) {
+    if (!leads && now - roleNanos >= FUTILE_COUNT_EXPIRY.toNanos()) {
       futile.clear();
     }
     if (leads && now - roleNanos >= STABLE.toNanos()) {
@@ -131,10 +131,11 @@ public final class HandoverPolicy {
     atHandover.forEach(
         (subject, before) -> {
           Problem now = problems.get(subject);
-          Futile earlier = futile.remove(subject);
+          FutileHandoverCount earlier = futile.remove(subject);
           if (now == null || now.level() < before.level()) {
             int times = earlier == null || earlier.level() != before.level() ? 0 : earlier.times();
-            futile.put(subject, new Futile(before.level(), times + 1, own.get(subject)));
+            futile.put(
+                subject, new FutileHandoverCount(before.level(), times + 1, own.get(subject)));
           }
         });
     atHandover.clear();
@@ -146,8 +147,8 @@ public final class HandoverPolicy {
   }
 
   /** Returns whether a handover to the candidate is due, because the hold-down has passed. */
-  public boolean isDueTo(MemberReadiness candidate) {
-    return yieldsTo(candidate, this::isSettled);
+  public boolean isHandoverDueTo(MemberReadiness candidate) {
+    return yieldsTo(candidate, this::hasOutlastedHoldDown);
   }
 
   /**
@@ -157,7 +158,8 @@ public final class HandoverPolicy {
   public boolean isOutdoneBy(MemberReadiness candidate) {
     return Ranking.servesMore(candidate, own)
         && yieldsTo(
-            candidate, subject -> isSettled(subject) && own.get(subject).impact() == Impact.OUTAGE);
+            candidate,
+            subject -> hasOutlastedHoldDown(subject) && own.get(subject).impact() == Impact.OUTAGE);
   }
 
   /**
@@ -182,13 +184,13 @@ public final class HandoverPolicy {
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 
-  private boolean isSettled(String subject) {
+  private boolean hasOutlastedHoldDown(String subject) {
     Problem problem = problems.get(subject);
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }
 
   /** Records that a handover starts, and returns the pause before the next one. */
-  public Duration handoverStarted() {
+  public Duration onHandoverStarted() {
     handoverNanos = nowNanos;
     atHandover.putAll(problems);
     return pause.next();

@@ -35,9 +35,9 @@ public final class ReadinessLog {
               // Every election causes brief cluster problems, and lasting ones have their own logs.
               if (its.state() == Readiness.State.CATCHING_UP
                   || subject.equals(MemberReadiness.CLUSTER)) {
-                log.info("{}", sentence(member, subject, its));
+                log.info("{}", describeProblem(member, subject, its));
               } else {
-                log.warn("{}", sentence(member, subject, its));
+                log.warn("{}", describeProblem(member, subject, its));
               }
             });
     if (now.problems().isEmpty() && (before == null || !before.problems().isEmpty())) {
@@ -50,7 +50,7 @@ public final class ReadinessLog {
   }
 
   /** Describes one problem of a member for the log and for {@code status}. */
-  public static String sentence(String member, String subject, Readiness readiness) {
+  public static String describeProblem(String member, String subject, Readiness readiness) {
     String state = readiness.state() == Readiness.State.CATCHING_UP ? "catching up" : "not ready";
     return member + " is " + state + " (" + subject + "): " + readiness.describe() + ".";
   }

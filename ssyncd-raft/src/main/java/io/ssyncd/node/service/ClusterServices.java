@@ -10,7 +10,7 @@ import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
@@ -38,7 +38,7 @@ public final class ClusterServices {
    * The maximum number of services, because their status messages share one size-limited member
    * status message.
    */
-  public static final int MOST = 3;
+  public static final int MAX_SERVICES = 3;
 
   private static final Logger log = LoggerFactory.getLogger(ClusterServices.class);
 
@@ -50,9 +50,9 @@ public final class ClusterServices {
    *     or duplicated
    */
   public ClusterServices(List<ClusterService> all) {
-    if (all.size() > MOST) {
+    if (all.size() > MAX_SERVICES) {
       throw new IllegalArgumentException(
-          all.size() + " cluster services are registered, but the limit is " + MOST);
+          all.size() + " cluster services are registered, but the limit is " + MAX_SERVICES);
     }
     for (ClusterService service : all) {
       int code = service.code();
@@ -72,15 +72,20 @@ public final class ClusterServices {
    * Returns the status message that each service publishes to the other members, keyed by service
    * code.
    */
-  public SortedMap<Integer, Bytes> notices() {
+  public SortedMap<Integer, Bytes> statusMessages() {
     return notices;
   }
 
   /** Starts each service and gives it access to the cluster. Call before the Raft log starts. */
   public void start(
-      ReplicatedLog raft, Proposer proposer, Duration most, Members members, TableView table) {
+      ReplicatedLog raft,
+      Proposer proposer,
+      Duration proposalTimeout,
+      ClusterMemberView members,
+      TableView table) {
     services.forEach(
-        (code, service) -> service.start(new Link(code, raft, proposer, most, members, table)));
+        (code, service) ->
+            service.start(new ServiceLink(code, raft, proposer, proposalTimeout, members, table)));
   }
 
   /**
@@ -88,12 +93,12 @@ public final class ClusterServices {
    *
    * @param others handles the requests that belong to no service
    */
-  public ReplicatedLog.Questions answering(ReplicatedLog.Questions others) {
+  public ReplicatedLog.Questions chainRequestHandler(ReplicatedLog.Questions others) {
     return (from, question) -> {
-      ClusterService asked = question.length == 0 ? null : services.get(question[0] & 0xFF);
-      return asked == null
+      ClusterService targetService = question.length == 0 ? null : services.get(question[0] & 0xFF);
+      return targetService == null
           ? others.answer(from, question)
-          : asked.answer(from, Arrays.copyOfRange(question, 1, question.length));
+          : targetService.answer(from, Arrays.copyOfRange(question, 1, question.length));
     };
   }
 
@@ -101,8 +106,8 @@ public final class ClusterServices {
    * Notifies all services that this member leads. The future completes when all are ready; see
    * {@link ClusterService#promoted}.
    */
-  public CompletableFuture<Void> promoted(LeaderTerm leaderTerm) {
-    return each(service -> promoted(service, leaderTerm));
+  public CompletableFuture<Void> notifyPromoted(LeaderTerm leaderTerm) {
+    return runOnAll(service -> notifyPromoted(service, leaderTerm));
   }
 
   /**
@@ -121,15 +126,15 @@ public final class ClusterServices {
   }
 
   /** Transfers leadership, running each service's hooks before and after the transfer. */
-  public CompletableFuture<Void> transfer(ReplicatedLog raft, String heir) {
+  public CompletableFuture<Void> transfer(ReplicatedLog raft, String successor) {
     return services.isEmpty()
-        ? raft.transfer(heir)
-        : each(service -> service.beforeTransfer(heir))
-            .thenCompose(ready -> raft.transfer(heir))
-            .thenCompose(led -> each(service -> service.afterTransfer(heir)));
+        ? raft.transfer(successor)
+        : runOnAll(service -> service.beforeTransfer(successor))
+            .thenCompose(ready -> raft.transfer(successor))
+            .thenCompose(led -> runOnAll(service -> service.afterTransfer(successor)));
   }
 
-  private CompletableFuture<Void> each(Function<ClusterService, CompletionStage<Void>> step) {
+  private CompletableFuture<Void> runOnAll(Function<ClusterService, CompletionStage<Void>> step) {
     return CompletableFuture.allOf(
         services.values().stream()
             .map(service -> step.apply(service).toCompletableFuture())
@@ -140,7 +145,8 @@ public final class ClusterServices {
    * Notifies one service of the promotion. If the service fails, the future never completes, so the
    * promotion deadline applies.
    */
-  private static CompletableFuture<Void> promoted(ClusterService service, LeaderTerm leaderTerm) {
+  private static CompletableFuture<Void> notifyPromoted(
+      ClusterService service, LeaderTerm leaderTerm) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     try {
       var unused =
@@ -151,46 +157,46 @@ public final class ClusterServices {
                     if (error == null) {
                       done.complete(null);
                     } else {
-                      failed(service, error);
+                      logStartFailure(service, error);
                     }
                   });
     } catch (RuntimeException e) {
-      failed(service, e);
+      logStartFailure(service, e);
     }
     return done;
   }
 
-  private static void failed(ClusterService service, Throwable error) {
+  private static void logStartFailure(ClusterService service, Throwable error) {
     log.error("Cluster service {} failed to start on this new leader.", service.code(), error);
   }
 
   /** One service's access to the Raft log and the other members. */
-  private final class Link implements ClusterLink {
+  private final class ServiceLink implements ClusterLink {
     private final int code;
     private final ReplicatedLog raft;
     private final Proposer proposer;
-    private final Duration most;
-    private final Members members;
+    private final Duration proposalTimeout;
+    private final ClusterMemberView members;
     private final TableView table;
 
-    Link(
+    ServiceLink(
         int code,
         ReplicatedLog raft,
         Proposer proposer,
-        Duration most,
-        Members members,
+        Duration proposalTimeout,
+        ClusterMemberView members,
         TableView table) {
       this.code = code;
       this.raft = raft;
       this.proposer = proposer;
-      this.most = most;
+      this.proposalTimeout = proposalTimeout;
       this.members = members;
       this.table = table;
     }
 
     @Override
     public CompletableFuture<Committed> propose(Bytes content) {
-      return proposer.propose(EntryCodec.encode(new Entry.Service(code, content)), most);
+      return proposer.propose(EntryCodec.encode(new Entry.Service(code, content)), proposalTimeout);
     }
 
     @Override
@@ -213,12 +219,12 @@ public final class ClusterServices {
 
     @Override
     public SortedMap<String, Bytes> notices() {
-      return members.services(code);
+      return members.serviceMessages(code);
     }
 
     @Override
     public List<Member> members() {
-      return members.linked();
+      return members.asClusterLinkMembers();
     }
 
     @Override

@@ -6,16 +6,16 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.feed.FeedReadiness;
-import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.StandbyProxyMarker;
-import io.ssyncd.node.feed.UnwrittenRecords;
+import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningSubjects;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -43,7 +43,7 @@ public final class ReadinessMonitor {
 
   private final NodeConfig config;
   private final Inputs inputs;
-  private volatile NodeConfig.Materialise materialise;
+  private volatile NodeConfig.Materialise standbySyncConfig;
   private volatile Result result;
 
   private record Result(MemberReadiness own, MemberReadiness reported, long atNanos) {}
@@ -58,10 +58,10 @@ public final class ReadinessMonitor {
       ReplicatedLog raft,
       TableView table,
       TableLimits limits,
-      Feeds feeds,
-      UnwrittenRecords unwritten,
+      LocalFeedRegistry feeds,
+      UnrestorableRecordsCheck unwritten,
       ClusterServices services,
-      Members members,
+      ClusterMemberView members,
       Supplier<PromotionState.View> promotion,
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
@@ -72,7 +72,7 @@ public final class ReadinessMonitor {
   public ReadinessMonitor(NodeConfig config, Inputs inputs) {
     this.config = config;
     this.inputs = inputs;
-    this.materialise = config.materialise();
+    this.standbySyncConfig = config.materialise();
     MemberReadiness first =
         MemberReadiness.of(
             Map.of(
@@ -83,7 +83,7 @@ public final class ReadinessMonitor {
 
   /** Applies a reloaded configuration. */
   public void reconfigure(NodeConfig next) {
-    materialise = next.materialise();
+    standbySyncConfig = next.materialise();
   }
 
   /** Returns how well this host could serve. It omits {@link MemberReadiness#CLUSTER}. */
@@ -124,7 +124,9 @@ public final class ReadinessMonitor {
     addUnlessReady(
         subjects,
         MemberReadiness.CLUSTER,
-        links().worse(leads ? ingest() : Readiness.READY).worse(merges(now)));
+        connectivityReadiness()
+            .worseOf(leads ? ingestReadiness() : Readiness.READY)
+            .worseOf(mergeReadiness(now)));
     result = new Result(own, MemberReadiness.of(subjects), now);
   }
 
@@ -145,20 +147,20 @@ public final class ReadinessMonitor {
               inputs.caughtUp().getAsBoolean(),
               configured.contains(feed),
               config.promotion().write().contains(feed.kind()),
-              materialise.keeps(feed),
-              materialise.pause(feed.kind()).compareTo(Readiness.MAX_DELAY) > 0,
+              standbySyncConfig.keeps(feed),
+              standbySyncConfig.pause(feed.kind()).compareTo(Readiness.MAX_DELAY) > 0,
               config.promotion().drawsAddress(),
-              inputs.vip().get().holds(),
+              inputs.vip().get().holdsVip(),
               inputs.marker());
       Readiness own =
           local
               .readiness()
               .evaluate(setup, inputs.table(), local.sink().countAccepted(counts), nowNanos);
-      subjects.put(Subjects.of(feed), own.worse(missingParts(local)));
+      subjects.put(WarningSubjects.of(feed), own.worseOf(optionalPartsReadiness(local)));
     }
   }
 
-  private Readiness missingParts(LocalFeed local) {
+  private Readiness optionalPartsReadiness(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalParts()).entrySet()) {
       Optional<String> other =
           part.getValue() ? Optional.empty() : inputs.members().findReferenceMember(part.getKey());
@@ -174,7 +176,7 @@ public final class ReadinessMonitor {
    * Reports unreachable voters and a missing quorum. An unreachable voter could leave this member
    * without a quorum when the leader fails.
    */
-  private Readiness links() {
+  private Readiness connectivityReadiness() {
     List<String> unreachable =
         inputs.raft().members().stream()
             .filter(member -> member.voter() && !member.reachable())
@@ -190,7 +192,7 @@ public final class ReadinessMonitor {
   }
 
   /** Reports sessions of a standby that have not reached the leader's proxy or kernel yet. */
-  private Readiness merges(long nowNanos) {
+  private Readiness mergeReadiness(long nowNanos) {
     // A 1.0.0 leader accepts no forwarded sessions, and that release did not report them.
     boolean leaderMerges =
         inputs
@@ -200,7 +202,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().all()) {
-      records += local.standby().overdue(nowNanos);
+      records += local.standby().countOverdueRecords(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY
@@ -212,15 +214,15 @@ public final class ReadinessMonitor {
   }
 
   /** Reports a leader whose new sessions do not reach the standbys. */
-  private Readiness ingest() {
+  private Readiness ingestReadiness() {
     if (config.witness()) {
       return Readiness.notReplicating("the leader is a witness, which cannot serve clients");
     }
-    if (!inputs.vip().get().here()) {
+    if (!inputs.vip().get().mayBeHere()) {
       return Readiness.notReplicating("the member is the leader but does not hold the VIP");
     }
     for (Kind kind : Kind.values()) {
-      if (inputs.limits().full(kind)) {
+      if (inputs.limits().isFull(kind)) {
         return Readiness.notReplicating(
             "the limit on "
                 + kind.word()

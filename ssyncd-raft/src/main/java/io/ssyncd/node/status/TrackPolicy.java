@@ -21,8 +21,8 @@ public final class TrackPolicy {
   private final Duration deadline;
   private final NodeConfig.Gate gate;
   private final BooleanSupplier outOfService;
-  private boolean wrote;
-  private @Nullable Long aloneSince;
+  private boolean replicaWritten;
+  private @Nullable Long quorumLostNanos;
 
   TrackPolicy(NodeConfig config, BooleanSupplier outOfService) {
     this.outOfService = outOfService;
@@ -33,19 +33,19 @@ public final class TrackPolicy {
   }
 
   /** A value for keepalived's track file, with the reason for it. */
-  public record Told(int value, String why) {}
+  public record TrackValue(int value, String why) {}
 
   /** Records that the local replica was written to Pound and the kernel without a quorum. */
-  void lastKnownWritten() {
-    wrote = true;
+  void onLastKnownWritten() {
+    replicaWritten = true;
   }
 
   /**
    * Returns whether the local replica has been written to Pound and the kernel, and no other member
    * has led since.
    */
-  boolean wrote() {
-    return wrote;
+  boolean isReplicaWritten() {
+    return replicaWritten;
   }
 
   /**
@@ -53,45 +53,47 @@ public final class TrackPolicy {
    *
    * @param uncommitted whether this member served without a quorum and may have unreplicated
    *     sessions
-   * @param awaited whether another member has such sessions and is about to become leader
+   * @param otherHasUncommitted whether another member has such sessions and is about to become
+   *     leader
    */
-  Told value(
+  TrackValue baseValue(
       PromotionState.View view,
       LogStatus status,
       boolean uncommitted,
-      boolean awaited,
+      boolean otherHasUncommitted,
       long nowNanos) {
     if (witness) {
-      return new Told(TrackFile.NOT_READY, "a witness does not serve clients");
+      return new TrackValue(TrackFile.NOT_READY, "a witness does not serve clients");
     }
     if (outOfService.getAsBoolean()) {
-      return new Told(TrackFile.KEEP_AWAY, "this member is in maintenance mode");
+      return new TrackValue(TrackFile.KEEP_AWAY, "this member is in maintenance mode");
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
       // Another member leads, so the records written here are becoming outdated.
-      wrote = false;
+      replicaWritten = false;
     }
-    wrote |= view.verified();
+    replicaWritten |= view.verified();
     boolean alone = !status.quorum();
-    aloneSince = !alone ? null : aloneSince == null ? Long.valueOf(nowNanos) : aloneSince;
-    if (alone && wrote) {
-      return new Told(
+    quorumLostNanos =
+        !alone ? null : quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
+    if (alone && replicaWritten) {
+      return new TrackValue(
           TrackFile.DEGRADED,
           "there is no quorum, but records were restored from the local replica");
     }
     if (uncommitted && !view.verified()) {
       // Keep the VIP here, because this host has the newest sessions.
-      return new Told(
+      return new TrackValue(
           TrackFile.DEGRADED,
           "this member served clients without a quorum and is waiting to become leader");
     }
     if (view.leads()) {
-      return leading(view, awaited, nowNanos);
+      return leaderValue(view, otherHasUncommitted, nowNanos);
     }
-    boolean waited = aloneSince != null && nowNanos - aloneSince >= deadline.toNanos();
+    boolean waited = quorumLostNanos != null && nowNanos - quorumLostNanos >= deadline.toNanos();
     return waited
-        ? new Told(
+        ? new TrackValue(
             TrackFile.NOT_READY,
             "the quorum has been lost for longer than the promotion.deadline setting allows")
         : notReady(
@@ -117,8 +119,8 @@ public final class TrackPolicy {
    * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
    *     member. It then does not attract the VIP before the deadline.
    */
-  Told withReadiness(
-      Told now,
+  TrackValue withReadiness(
+      TrackValue now,
       MemberReadiness own,
       Rank rank,
       boolean yielding,
@@ -128,59 +130,66 @@ public final class TrackPolicy {
       return now;
     }
     String problems = own.describe();
-    Told told = now;
+    TrackValue adjusted = now;
     if (now.value() == TrackFile.READY) {
-      told =
-          yielding && !isLate(view, nowNanos)
+      adjusted =
+          yielding && !isPastDeadline(view, nowNanos)
               ? notReady("leadership is about to move to another member; " + problems)
-              : new Told(TrackFile.DEGRADED, "this leader is not ready; " + problems);
+              : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
     // With the strict gate, the followers are in FAULT, so a lower value would help none of them.
-    if (gate == NodeConfig.Gate.STRICT || told.value() < TrackFile.NOT_READY) {
-      return told;
+    if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
+      return adjusted;
     }
     if (rank == Rank.OUTDONE) {
-      return new Told(TrackFile.OUTDONE, "another member can serve more clients; " + problems);
+      return new TrackValue(
+          TrackFile.OUTDONE, "another member can serve more clients; " + problems);
     }
-    return rank == Rank.BEHIND && told.value() == TrackFile.NOT_READY
-        ? new Told(
+    return rank == Rank.BEHIND && adjusted.value() == TrackFile.NOT_READY
+        ? new TrackValue(
             TrackFile.BEHIND, "another member is better prepared to serve clients; " + problems)
-        : told;
+        : adjusted;
   }
 
   /**
    * Lowers the track value while the cluster has no records and another host may be serving
    * clients, so that the VIP does not move here.
    *
-   * @param who describes the member that may have unreplicated sessions; null if there is none
+   * @param possibleServer describes the member that may have unreplicated sessions; null if there
+   *     is none
    */
-  Told empty(Told now, @Nullable String who, PromotionState.View view, long nowNanos) {
-    if (who == null || now.value() <= TrackFile.NOT_READY) {
+  TrackValue adjustForEmptyCluster(
+      TrackValue now, @Nullable String possibleServer, PromotionState.View view, long nowNanos) {
+    if (possibleServer == null || now.value() <= TrackFile.NOT_READY) {
       return now;
     }
-    String why = "the replicated state is still empty, and " + who;
-    return isLate(view, nowNanos) ? new Told(TrackFile.NOT_READY, why) : notReady(why);
+    String why = "the replicated state is still empty, and " + possibleServer;
+    return isPastDeadline(view, nowNanos)
+        ? new TrackValue(TrackFile.NOT_READY, why)
+        : notReady(why);
   }
 
   /**
    * Appends a caveat to the reason without changing the track value. Returns the input if the
    * caveat is null.
    */
-  static Told but(Told now, @Nullable String what) {
-    return what == null ? now : new Told(now.value(), now.why() + ", but " + what);
+  static TrackValue withCaveat(TrackValue now, @Nullable String caveat) {
+    return caveat == null ? now : new TrackValue(now.value(), now.why() + ", but " + caveat);
   }
 
-  private boolean isLate(PromotionState.View view, long nowNanos) {
+  private boolean isPastDeadline(PromotionState.View view, long nowNanos) {
     return nowNanos - view.electedNanos() >= deadline.toNanos();
   }
 
-  private Told leading(PromotionState.View view, boolean awaited, long nowNanos) {
-    boolean late = isLate(view, nowNanos);
-    if (view.verified() && (late || !awaited)) {
-      return new Told(TrackFile.READY, "this member is the leader and has finished its promotion");
+  private TrackValue leaderValue(
+      PromotionState.View view, boolean otherHasUncommitted, long nowNanos) {
+    boolean late = isPastDeadline(view, nowNanos);
+    if (view.verified() && (late || !otherHasUncommitted)) {
+      return new TrackValue(
+          TrackFile.READY, "this member is the leader and has finished its promotion");
     }
     if (late) {
-      return new Told(
+      return new TrackValue(
           TrackFile.DEGRADED,
           "promotion.deadline has passed, and records are still being restored to Pound or the"
               + " kernel");
@@ -194,7 +203,7 @@ public final class TrackPolicy {
             : "records are being restored to Pound or the kernel");
   }
 
-  private Told notReady(String why) {
-    return new Told(TrackFile.notReady(gate), why);
+  private TrackValue notReady(String why) {
+    return new TrackValue(TrackFile.notReadyValue(gate), why);
   }
 }

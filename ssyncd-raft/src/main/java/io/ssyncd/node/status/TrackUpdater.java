@@ -6,18 +6,18 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.base.OutOfService;
-import io.ssyncd.node.feed.Feeds;
-import io.ssyncd.node.feed.UnwrittenRecords;
-import io.ssyncd.node.leader.LeadershipReturn;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.feed.UnrestorableRecordsCheck;
+import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.leader.Transfers;
-import io.ssyncd.node.members.Members;
-import io.ssyncd.node.members.Successors;
+import io.ssyncd.node.leader.VipHolderHandover;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.readiness.Ranking;
+import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFile;
-import io.ssyncd.node.vip.Traffic;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -41,48 +41,48 @@ public final class TrackUpdater {
   private static final Logger log = LoggerFactory.getLogger(TrackUpdater.class);
 
   /** Startup waits at most this long for the first write of the track file. */
-  private static final Duration FIRST_MOST = Duration.ofSeconds(2);
+  private static final Duration FIRST_WRITE_TIMEOUT = Duration.ofSeconds(2);
 
   private final ReplicatedLog raft;
   private final NodeLoop writer;
   private final Supplier<PromotionState.View> promotion;
   private final Supplier<MemberReadiness> readiness;
-  private final Feeds feeds;
-  private final Successors successors;
-  private final Traffic traffic;
-  private final Members members;
+  private final LocalFeedRegistry feeds;
+  private final SuccessorSelector successors;
+  private final LocalVipMonitor traffic;
+  private final ClusterMemberView members;
   private final BooleanSupplier uncommitted;
-  private final Transfers transfers;
+  private final LeadershipTransferCoordinator transfers;
   private final TableView table;
-  private final UnwrittenRecords unwritten;
+  private final UnrestorableRecordsCheck unwritten;
   private final TrackPolicy policy;
   private final String self;
-  private final boolean drawsVip;
-  private final OutOfService outOfService;
+  private final boolean vipFollowsLeader;
+  private final MaintenanceModeFlag outOfService;
   private final VipHold hold;
-  private final LeadershipReturn leadershipReturn;
+  private final VipHolderHandover leadershipReturn;
   private volatile boolean holding;
   private volatile boolean stalled;
   private final @Nullable TrackFile track;
-  private volatile TrackPolicy.Told told =
-      new TrackPolicy.Told(TrackFile.NOT_READY, "the daemon is starting");
+  private volatile TrackPolicy.TrackValue currentValue =
+      new TrackPolicy.TrackValue(TrackFile.NOT_READY, "the daemon is starting");
 
   public TrackUpdater(
       NodeConfig config,
-      OutOfService outOfService,
+      MaintenanceModeFlag outOfService,
       ReplicatedLog raft,
       NodeLoop writer,
       Supplier<PromotionState.View> promotion,
       Supplier<MemberReadiness> readiness,
-      Feeds feeds,
-      Traffic traffic,
-      Members members,
-      Successors successors,
+      LocalFeedRegistry feeds,
+      LocalVipMonitor traffic,
+      ClusterMemberView members,
+      SuccessorSelector successors,
       BooleanSupplier uncommitted,
-      Transfers transfers,
+      LeadershipTransferCoordinator transfers,
       TableView table,
-      UnwrittenRecords unwritten,
-      LeadershipReturn leadershipReturn) {
+      UnrestorableRecordsCheck unwritten,
+      VipHolderHandover leadershipReturn) {
     this.raft = raft;
     this.writer = writer;
     this.promotion = promotion;
@@ -95,14 +95,14 @@ public final class TrackUpdater {
     this.transfers = transfers;
     this.table = table;
     this.unwritten = unwritten;
-    this.policy = new TrackPolicy(config, outOfService::is);
+    this.policy = new TrackPolicy(config, outOfService::isEnabled);
     this.self = config.name();
-    this.drawsVip = config.promotion().drawsAddress();
+    this.vipFollowsLeader = config.promotion().drawsAddress();
     this.outOfService = outOfService;
     this.hold = new VipHold(config.promotion().deadline());
     this.leadershipReturn = leadershipReturn;
-    int notReady = TrackFile.notReady(config.promotion().gate());
-    IntSupplier atEnd = () -> outOfService.is() ? TrackFile.KEEP_AWAY : notReady;
+    int notReady = TrackFile.notReadyValue(config.promotion().gate());
+    IntSupplier atEnd = () -> outOfService.isEnabled() ? TrackFile.KEEP_AWAY : notReady;
     this.track =
         config.promotion().trackFile().map(file -> new TrackFile(file, atEnd)).orElse(null);
   }
@@ -114,27 +114,27 @@ public final class TrackUpdater {
   /**
    * Returns the current track file value and its reason, or null if no track file is configured.
    */
-  public TrackPolicy.@Nullable Told track() {
-    return track == null ? null : told;
+  public TrackPolicy.@Nullable TrackValue currentTrackValue() {
+    return track == null ? null : currentValue;
   }
 
   /**
    * Returns whether the local replica has been written to Pound and the kernel, and no other member
    * has led since.
    */
-  public boolean wrote() {
-    return policy.wrote();
+  public boolean isReplicaWritten() {
+    return policy.isReplicaWritten();
   }
 
   /**
    * Overwrites any value left by an earlier process, and then rewrites the track file periodically.
    * Call before any other method.
    */
-  public void begin(Duration every) {
+  public void begin(Duration interval) {
     if (track != null) {
       updateTrack();
-      awaitFirst(CompletableFuture.runAsync(this::write, writer::execute));
-      writer.every(every, this::write);
+      awaitFirstWrite(CompletableFuture.runAsync(this::write, writer::execute));
+      writer.scheduleRepeating(interval, this::write);
     }
   }
 
@@ -142,13 +142,13 @@ public final class TrackUpdater {
    * Waits for the first write with a timeout, so that a hung disk does not block startup. {@link
    * TrackFile#warning} reports such a disk.
    */
-  private static void awaitFirst(CompletableFuture<Void> write) {
+  private static void awaitFirstWrite(CompletableFuture<Void> write) {
     try {
-      write.get(FIRST_MOST.toMillis(), TimeUnit.MILLISECONDS);
+      write.get(FIRST_WRITE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
       log.warn(
           "The track file was not written within {} ms of startup. Check its disk.",
-          FIRST_MOST.toMillis());
+          FIRST_WRITE_TIMEOUT.toMillis());
     } catch (ExecutionException e) {
       log.error("An internal error prevented the track file from being written.", e);
     } catch (InterruptedException e) {
@@ -160,8 +160,8 @@ public final class TrackUpdater {
    * Updates the track file after the local replica was written to Pound and the kernel without a
    * quorum.
    */
-  public void lastKnownWritten() {
-    policy.lastKnownWritten();
+  public void onLastKnownWritten() {
+    policy.onLastKnownWritten();
     updateTrack();
   }
 
@@ -169,35 +169,39 @@ public final class TrackUpdater {
   public void updateTrack() {
     PromotionState.View view = promotion.get();
     long nanos = System.nanoTime();
-    TrackPolicy.Told now =
-        policy.value(
-            view, raft.status(), uncommitted.getAsBoolean(), members.anyServedAlone(), nanos);
+    TrackPolicy.TrackValue now =
+        policy.baseValue(
+            view,
+            raft.status(),
+            uncommitted.getAsBoolean(),
+            members.hasAnyServedWithoutQuorum(),
+            nanos);
     MemberReadiness own = readiness.get();
-    boolean yielding = transfers.isYielding() && !traffic.vip().holds();
+    boolean yielding = transfers.isHandoverImminent() && !traffic.vip().holdsVip();
     now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
-    now = policy.empty(now, whoMayServe(), view, nanos);
+    now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Release 1.0.0 guarantees that the value 100 means no records are missing. Readiness omits
       // records refused by a full table or by a plug-in without a readiness check, so check those
       // here.
-      String refused = feeds.missing();
+      String refused = feeds.describeMissingRecords();
       now =
           refused == null
-              ? TrackPolicy.but(now, whatIsNotKnownToBeWell())
-              : new TrackPolicy.Told(TrackFile.DEGRADED, refused);
+              ? TrackPolicy.withCaveat(now, describeCaveat())
+              : new TrackPolicy.TrackValue(TrackFile.DEGRADED, refused);
     }
-    if (drawsVip && !outOfService.is()) {
-      now = duringHandover(now, view, nanos);
+    if (vipFollowsLeader && !outOfService.isEnabled()) {
+      now = adjustForHandover(now, view, nanos);
       if (now.value() == TrackFile.KEEP_AWAY && traffic.isFaulted()) {
         now =
-            new TrackPolicy.Told(
+            new TrackPolicy.TrackValue(
                 TrackFile.OUTDONE, "this member is waiting for keepalived to leave FAULT state");
       }
     } else {
       holding = false;
     }
-    TrackPolicy.Told before = told;
-    told = now;
+    TrackPolicy.TrackValue before = currentValue;
+    currentValue = now;
     if (track != null && now.value() != before.value()) {
       log.info("The track file value for keepalived is now {}: {}.", now.value(), now.why());
       writer.execute(this::write);
@@ -205,37 +209,41 @@ public final class TrackUpdater {
   }
 
   private TrackPolicy.Rank rank(MemberReadiness own) {
-    if (!drawsVip || own.problems().isEmpty()) {
+    if (!vipFollowsLeader || own.problems().isEmpty()) {
       return TrackPolicy.Rank.BEST;
     }
-    if (transfers.isOutdone()) {
+    if (transfers.canOtherMemberServeMore()) {
       return TrackPolicy.Rank.OUTDONE;
     }
-    return successors.any(other -> Ranking.isBetter(other, own))
+    return successors.hasCandidateWhere(other -> Ranking.isBetter(other, own))
         ? TrackPolicy.Rank.BEHIND
         : TrackPolicy.Rank.BEST;
   }
 
   /** Adjusts the value so that a change of leader moves the VIP at most once. */
-  private TrackPolicy.Told duringHandover(
-      TrackPolicy.Told own, PromotionState.View view, long nanos) {
+  private TrackPolicy.TrackValue adjustForHandover(
+      TrackPolicy.TrackValue own, PromotionState.View view, long nanos) {
     VipWatch vip = traffic.vip();
     if (own.value() >= TrackFile.DEGRADED) {
       holding = false;
       if (leadershipReturn.isPending(view, vip)) {
-        return new TrackPolicy.Told(
+        return new TrackPolicy.TrackValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
                 + " holder may still be healthy");
       }
-      hold.serving();
+      hold.onServing();
       return own;
     }
-    VipHold.Vip where =
-        vip.holds() ? VipHold.Vip.HERE : vip.here() ? VipHold.Vip.UNKNOWN : VipHold.Vip.ELSEWHERE;
-    holding = hold.keeps(where, !transfers.isOutdone(), isSuccessorPromoted(), nanos);
+    VipHold.VipLocation where =
+        vip.holdsVip()
+            ? VipHold.VipLocation.HERE
+            : vip.mayBeHere() ? VipHold.VipLocation.UNKNOWN : VipHold.VipLocation.ELSEWHERE;
+    holding =
+        hold.shouldKeepVip(
+            where, !transfers.canOtherMemberServeMore(), isSuccessorPromoted(), nanos);
     return holding
-        ? new TrackPolicy.Told(
+        ? new TrackPolicy.TrackValue(
             TrackFile.DEGRADED, "this member is keeping the VIP until the next leader takes it")
         : own;
   }
@@ -256,7 +264,7 @@ public final class TrackUpdater {
    * #isHoldingVip}, this also holds during an election.
    */
   public boolean claimsVip() {
-    return told.value() >= TrackFile.DEGRADED && traffic.vip().here();
+    return currentValue.value() >= TrackFile.DEGRADED && traffic.vip().mayBeHere();
   }
 
   /** Returns the longest time for which this member keeps the VIP for the next leader. */
@@ -268,7 +276,7 @@ public final class TrackUpdater {
    * Caps the track value while the node's thread is stuck and cannot update it. The cap is not
    * FAULT, so the VIP stays if no other member can take it. Call it on the watch thread.
    */
-  public void stalled(boolean now) {
+  public void setStalled(boolean now) {
     if (stalled != now) {
       stalled = now;
       writer.execute(this::write);
@@ -277,7 +285,8 @@ public final class TrackUpdater {
 
   private void write() {
     if (track != null) {
-      track.write(stalled ? Math.min(told.value(), TrackFile.OUTDONE) : told.value());
+      track.write(
+          stalled ? Math.min(currentValue.value(), TrackFile.OUTDONE) : currentValue.value());
     }
   }
 
@@ -285,18 +294,18 @@ public final class TrackUpdater {
    * Describes which other member may be serving clients whose sessions are not replicated. Returns
    * null if there is none, the cluster has records, or this host serves the clients.
    */
-  private @Nullable String whoMayServe() {
-    boolean served = traffic.vip().here() || uncommitted.getAsBoolean();
+  private @Nullable String describePossibleServingMember() {
+    boolean served = traffic.vip().mayBeHere() || uncommitted.getAsBoolean();
     if (served || !table.counts().isEmpty()) {
       return null;
     }
-    if (members.anyServedAlone()) {
+    if (members.hasAnyServedWithoutQuorum()) {
       return "another member has served clients and must become leader first to replicate its"
           + " sessions";
     }
-    List<String> silent = members.neverHeard();
-    if (!silent.isEmpty()) {
-      return String.join(", ", silent)
+    List<String> uncontacted = members.balancersNeverContacted();
+    if (!uncontacted.isEmpty()) {
+      return String.join(", ", uncontacted)
           + " has never been reachable from this member, and may be serving clients";
     }
     return raft.status().quorum()
@@ -304,8 +313,8 @@ public final class TrackUpdater {
         : "without a quorum, this member cannot tell which member serves clients";
   }
 
-  private @Nullable String whatIsNotKnownToBeWell() {
-    String left = unwritten.text();
+  private @Nullable String describeCaveat() {
+    String left = unwritten.describe();
     if (left != null) {
       return "this member does not restore " + left;
     }
@@ -317,12 +326,12 @@ public final class TrackUpdater {
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */
   public int writtenValue() {
-    return track == null ? TrackFile.NOT_READY : told.value();
+    return track == null ? TrackFile.NOT_READY : currentValue.value();
   }
 
   /** Returns whether this member can attract the VIP through its track file. */
   public Readiness readiness() {
-    return drawsVip && warning() != null
+    return vipFollowsLeader && warning() != null
         ? Readiness.unavailable("the track file for keepalived cannot be written")
         : Readiness.READY;
   }

@@ -15,10 +15,10 @@ final class VipHold {
    * advert_int 0.2}. With slower adverts or {@code nopreempt}, the end of the hold moves the VIP,
    * and the new leader already has the highest priority by then.
    */
-  static final Duration PREEMPTION = Duration.ofMillis(1500);
+  static final Duration PREEMPTION_TIMEOUT = Duration.ofMillis(1500);
 
   /** Where the VIP is, as far as this member knows. */
-  enum Vip {
+  enum VipLocation {
     HERE,
     ELSEWHERE,
     UNKNOWN
@@ -33,7 +33,7 @@ final class VipHold {
    * @param deadline {@code promotion.deadline}, after which a new leader takes the VIP regardless
    */
   VipHold(Duration deadline) {
-    this.limit = deadline.plus(PREEMPTION);
+    this.limit = deadline.plus(PREEMPTION_TIMEOUT);
   }
 
   Duration limit() {
@@ -44,7 +44,7 @@ final class VipHold {
    * Records that this member's own state entitles it to the VIP, so that it may keep the VIP
    * briefly after stepping down.
    */
-  void serving() {
+  void onServing() {
     served = true;
     sinceNanos = null;
     promotedNanos = null;
@@ -57,15 +57,17 @@ final class VipHold {
    *     Readiness#MAX_DELAY}
    * @param successorPromoted whether another member leads and has written its sinks
    */
-  boolean keeps(Vip vip, boolean canServe, boolean successorPromoted, long nowNanos) {
+  boolean shouldKeepVip(
+      VipLocation vip, boolean canServe, boolean successorPromoted, long nowNanos) {
     long since = sinceNanos == null ? nowNanos : sinceNanos;
     long promoted = promotedNanos == null ? nowNanos : promotedNanos;
     sinceNanos = since;
     promotedNanos = successorPromoted ? promoted : null;
     boolean expired = nowNanos - since >= (canServe ? limit : Readiness.MAX_DELAY).toNanos();
     boolean preempted =
-        successorPromoted && (vip == Vip.UNKNOWN || nowNanos - promoted >= PREEMPTION.toNanos());
-    served &= vip != Vip.ELSEWHERE && !expired && !preempted;
+        successorPromoted
+            && (vip == VipLocation.UNKNOWN || nowNanos - promoted >= PREEMPTION_TIMEOUT.toNanos());
+    served &= vip != VipLocation.ELSEWHERE && !expired && !preempted;
     return served;
   }
 }

@@ -31,17 +31,17 @@ import org.slf4j.LoggerFactory;
  */
 final class NotifyFifo implements AutoCloseable {
   /** The mask for the file type bits of a file mode; see inode(7). */
-  private static final int KIND = 0170000;
+  private static final int FILE_TYPE_MASK = 0170000;
 
   private static final int FIFO = 0010000;
-  private static final Duration REOPEN = Duration.ofMillis(500);
+  private static final Duration REOPEN_DELAY = Duration.ofMillis(500);
   private static final Logger log = LoggerFactory.getLogger(NotifyFifo.class);
 
   private final Path file;
-  private final VrrpLines lines;
+  private final VrrpLineDecoder lines;
   private final Thread reader;
   private boolean closed;
-  private @Nullable FileChannel open;
+  private @Nullable FileChannel openChannel;
   private @Nullable Object openKey;
   private volatile @Nullable Warning warning;
 
@@ -49,11 +49,11 @@ final class NotifyFifo implements AutoCloseable {
    * Creates a reader without starting it.
    *
    * @param member the member's name, used in the thread name
-   * @param heard receives each parsed line on the reader thread
+   * @param lineConsumer receives each parsed line on the reader thread
    */
-  NotifyFifo(Path file, String member, Consumer<VrrpLine> heard) {
+  NotifyFifo(Path file, String member, Consumer<VrrpLine> lineConsumer) {
     this.file = file;
-    this.lines = new VrrpLines(heard);
+    this.lines = new VrrpLineDecoder(lineConsumer);
     this.reader = Threads.newDaemon("ssyncd-keepalived-" + member, this::run);
   }
 
@@ -66,29 +66,29 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   /** Returns the number of keepalived notifications parsed successfully. */
-  long lines() {
-    return lines.lines();
+  long parsedLineCount() {
+    return lines.parsedLineCount();
   }
 
   /** Returns the number of malformed keepalived notifications. */
-  long malformed() {
-    return lines.malformed();
+  long malformedLineCount() {
+    return lines.malformedLineCount();
   }
 
   /**
    * Closes the FIFO if it was removed or replaced, so that the reader reopens it. Call
    * periodically.
    */
-  void look() {
+  void closeIfReplaced() {
     FileChannel stale = null;
     synchronized (this) {
-      if (open != null && !Objects.equals(openKey, key())) {
-        stale = open;
-        open = null;
+      if (openChannel != null && !Objects.equals(openKey, fileKey())) {
+        stale = openChannel;
+        openChannel = null;
       }
     }
     if (stale != null) {
-      shut(stale);
+      closeQuietly(stale);
     }
   }
 
@@ -97,12 +97,12 @@ final class NotifyFifo implements AutoCloseable {
     FileChannel last;
     synchronized (this) {
       closed = true;
-      last = open;
-      open = null;
+      last = openChannel;
+      openChannel = null;
       notifyAll();
     }
     if (last != null) {
-      shut(last);
+      closeQuietly(last);
     }
   }
 
@@ -113,7 +113,7 @@ final class NotifyFifo implements AutoCloseable {
       } catch (ClosedChannelException e) {
         log.debug("The FIFO {} was replaced and will be reopened.", file);
       } catch (IOException e) {
-        complain(e);
+        reportReadError(e);
       } catch (RuntimeException e) {
         log.error("Internal error while processing a keepalived notification from {}.", file, e);
       }
@@ -124,16 +124,16 @@ final class NotifyFifo implements AutoCloseable {
   private FileChannel open() throws IOException {
     // Read the file's identity before opening it, so that a replacement in between is detected by
     // the next check.
-    Object key = key();
+    Object key = fileKey();
     if (key == null) {
       throw new NoSuchFileException(file.toString());
     }
-    Optional<String> foreign = Strangers.link(file);
-    if (foreign.isPresent()) {
-      throw new IOException("the path is " + foreign.get());
+    Optional<String> untrustedLink = Strangers.link(file);
+    if (untrustedLink.isPresent()) {
+      throw new IOException("the path is " + untrustedLink.get());
     }
     int mode = (Integer) Files.getAttribute(file, "unix:mode");
-    if ((mode & KIND) != FIFO) {
+    if ((mode & FILE_TYPE_MASK) != FIFO) {
       throw new IOException("the path is not a FIFO");
     }
     FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
@@ -142,7 +142,7 @@ final class NotifyFifo implements AutoCloseable {
         channel.close();
         throw new ClosedChannelException();
       }
-      open = channel;
+      openChannel = channel;
       openKey = key;
     }
     log.info("Reading keepalived notifications from {}.", file);
@@ -161,7 +161,7 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   /** Returns the FIFO's identity (device and inode), or null if it does not exist. */
-  private @Nullable Object key() {
+  private @Nullable Object fileKey() {
     try {
       return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     } catch (IOException e) {
@@ -169,7 +169,7 @@ final class NotifyFifo implements AutoCloseable {
     }
   }
 
-  private void complain(IOException e) {
+  private void reportReadError(IOException e) {
     String what =
         e instanceof NoSuchFileException
             ? "the FIFO does not exist; keepalived creates it at startup if vrrp_notify_fifo is set"
@@ -189,8 +189,8 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   private synchronized void pause() {
-    long until = System.nanoTime() + REOPEN.toNanos();
-    long left = REOPEN.toMillis();
+    long until = System.nanoTime() + REOPEN_DELAY.toNanos();
+    long left = REOPEN_DELAY.toMillis();
     while (!closed && left > 0) {
       try {
         wait(left);
@@ -203,7 +203,7 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   /** Closes the channel, which also unblocks the reader thread. */
-  private void shut(FileChannel channel) {
+  private void closeQuietly(FileChannel channel) {
     try {
       channel.close();
     } catch (IOException e) {

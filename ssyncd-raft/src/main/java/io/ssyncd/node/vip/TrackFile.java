@@ -60,55 +60,55 @@ public final class TrackFile {
    * A write that takes longer than this raises a warning, because keepalived then sees an outdated
    * value.
    */
-  private static final Duration HANGS = Duration.ofSeconds(5);
+  private static final Duration WRITE_HANG_THRESHOLD = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(TrackFile.class);
 
   private final Path file;
-  private final Path stopped;
-  private final IntSupplier atEnd;
+  private final Path stoppedFile;
+  private final IntSupplier valueAfterExit;
   private boolean closed;
   private volatile @Nullable Long writingSince;
 
   /**
-   * The value last written to the {@code .stopped} file, which holds the track value for after the
-   * daemon exits.
+   * The value last written to the {@code .stoppedFile} file, which holds the track value for after
+   * the daemon exits.
    */
-  private int left = Integer.MAX_VALUE;
+  private int stoppedFileValue = Integer.MAX_VALUE;
 
   /**
    * The value that keepalived currently reads. Initially the maximum, because an earlier process
    * may have left any value.
    */
-  private int told = Integer.MAX_VALUE;
+  private int lastWrittenValue = Integer.MAX_VALUE;
 
   private volatile @Nullable Warning warning;
 
   /**
-   * @param atEnd supplies the track value that applies after the daemon has exited
+   * @param valueAfterExit supplies the track value that applies after the daemon has exited
    */
-  public TrackFile(Path file, IntSupplier atEnd) {
+  public TrackFile(Path file, IntSupplier valueAfterExit) {
     this.file = file.toAbsolutePath();
-    this.stopped = this.file.resolveSibling(this.file.getFileName() + ".stopped");
-    this.atEnd = atEnd;
+    this.stoppedFile = this.file.resolveSibling(this.file.getFileName() + ".stopped");
+    this.valueAfterExit = valueAfterExit;
   }
 
   /**
    * Returns the track value for a member that is not ready: FAULT with the strict gate, and 0
    * otherwise.
    */
-  public static int notReady(NodeConfig.Gate gate) {
+  public static int notReadyValue(NodeConfig.Gate gate) {
     return gate == NodeConfig.Gate.STRICT ? KEEP_AWAY : NOT_READY;
   }
 
   public @Nullable Warning warning() {
     Long since = writingSince;
-    if (since != null && System.nanoTime() - since >= HANGS.toNanos()) {
+    if (since != null && System.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {
       return WarningCatalogue.TRACK_FILE.with(
           "Writing the track file "
               + file
               + " has been blocked for more than "
-              + HANGS.toSeconds()
+              + WRITE_HANG_THRESHOLD.toSeconds()
               + " s, so keepalived sees an outdated value. Check the disk.");
     }
     return warning;
@@ -123,7 +123,7 @@ public final class TrackFile {
 
   /** Writes the value that applies after the daemon has exited, and ignores later writes. */
   public synchronized void close() {
-    replace(atEnd.getAsInt());
+    replace(valueAfterExit.getAsInt());
     closed = true;
   }
 
@@ -134,18 +134,18 @@ public final class TrackFile {
       if (directory != null) {
         Files.createDirectories(directory);
       }
-      int end = atEnd.getAsInt();
-      if (!Files.exists(stopped) || left != end) {
-        if (Files.isSymbolicLink(stopped) && Strangers.link(stopped).isEmpty()) {
-          Files.writeString(stopped, end + "\n", StandardCharsets.US_ASCII);
+      int end = valueAfterExit.getAsInt();
+      if (!Files.exists(stoppedFile) || stoppedFileValue != end) {
+        if (Files.isSymbolicLink(stoppedFile) && Strangers.link(stoppedFile).isEmpty()) {
+          Files.writeString(stoppedFile, end + "\n", StandardCharsets.US_ASCII);
         } else {
-          NumberFile.replace(stopped, end);
+          NumberFile.replace(stoppedFile, end);
         }
-        left = end;
+        stoppedFileValue = end;
       }
       boolean created = !Files.exists(file);
       NumberFile.replace(file, value);
-      told = value;
+      lastWrittenValue = value;
       if (created && warning != null) {
         // Write again to confirm the recovery: on a full disk, the deleted file's block suffices to
         // create the file but not to replace it.
@@ -153,7 +153,7 @@ public final class TrackFile {
       }
       warning = null;
     } catch (IOException e) {
-      boolean gone = told <= value || takenAway();
+      boolean gone = lastWrittenValue <= value || tryDelete();
       String text =
           "The track file "
               + file
@@ -172,10 +172,10 @@ public final class TrackFile {
     }
   }
 
-  private boolean takenAway() {
+  private boolean tryDelete() {
     try {
       boolean unused = Files.deleteIfExists(file);
-      told = NOT_READY;
+      lastWrittenValue = NOT_READY;
       return true;
     } catch (IOException e) {
       log.debug("The outdated track file {} cannot be deleted.", file, e);

@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks whether this host holds a VIP. It checks the network interfaces if the addresses are
- * configured, and otherwise relies on keepalived's notifications. One thread calls {@link #look};
+ * configured, and otherwise relies on keepalived's notifications. One thread calls {@link #poll};
  * any thread may call the other methods.
  */
 public final class VipWatch {
@@ -24,12 +24,12 @@ public final class VipWatch {
 
   private final List<InetAddress> addresses;
   private final Host host;
-  private final @Nullable VrrpStates states;
-  private volatile Where where;
+  private final @Nullable VrrpStateTracker states;
+  private volatile Location location;
   private volatile @Nullable Warning warning;
 
   /** The location of the VIP, kept in a single value so that readers never see a partial update. */
-  private enum Where {
+  private enum Location {
     UNKNOWN,
     HERE,
     ELSEWHERE
@@ -61,11 +61,11 @@ public final class VipWatch {
   /**
    * @param states the VRRP states that keepalived reports; null if no notify FIFO is configured
    */
-  VipWatch(List<InetAddress> addresses, Host host, @Nullable VrrpStates states) {
+  VipWatch(List<InetAddress> addresses, Host host, @Nullable VrrpStateTracker states) {
     this.addresses = addresses;
     this.host = host;
     this.states = states;
-    this.where = addresses.isEmpty() ? Where.UNKNOWN : Where.ELSEWHERE;
+    this.location = addresses.isEmpty() ? Location.UNKNOWN : Location.ELSEWHERE;
   }
 
   /**
@@ -81,17 +81,17 @@ public final class VipWatch {
    * keepalived has not reported yet.
    */
   public boolean isKnown() {
-    return where != Where.UNKNOWN;
+    return location != Location.UNKNOWN;
   }
 
   /** Returns true unless the VIP is known to be absent from this host. */
-  public boolean here() {
-    return where != Where.ELSEWHERE;
+  public boolean mayBeHere() {
+    return location != Location.ELSEWHERE;
   }
 
   /** Returns whether this host is known to hold a VIP. */
-  public boolean holds() {
-    return where == Where.HERE;
+  public boolean holdsVip() {
+    return location == Location.HERE;
   }
 
   /**
@@ -103,11 +103,11 @@ public final class VipWatch {
   }
 
   /** Returns the VIP's location for status output: here, elsewhere, unknown or unwatched. */
-  public String word() {
+  public String locationName() {
     if (!isWatching()) {
       return "unwatched";
     }
-    return where.name().toLowerCase(Locale.ROOT);
+    return location.name().toLowerCase(Locale.ROOT);
   }
 
   @Nullable Warning warning() {
@@ -119,26 +119,26 @@ public final class VipWatch {
    *
    * @return whether the location changed
    */
-  boolean look() {
-    Where before = where;
+  boolean poll() {
+    Location before = location;
     if (!addresses.isEmpty()) {
-      askHost();
+      checkInterfaces();
     } else if (states != null) {
-      hear(states.master());
+      applyVrrpState(states.isAnyMaster());
     }
-    if (before != where) {
-      log.info("This host {} the VIP.", where == Where.HERE ? "holds" : "does not hold");
+    if (before != location) {
+      log.info("This host {} the VIP.", location == Location.HERE ? "holds" : "does not hold");
     }
-    return before != where;
+    return before != location;
   }
 
-  private void askHost() {
+  private void checkInterfaces() {
     try {
       boolean now = false;
       for (InetAddress address : addresses) {
         now |= host.has(address);
       }
-      where = now ? Where.HERE : Where.ELSEWHERE;
+      location = now ? Location.HERE : Location.ELSEWHERE;
       warning = null;
     } catch (SocketException e) {
       // Keep the last known location, because stopping ingest on a read error would lose sessions.
@@ -151,8 +151,8 @@ public final class VipWatch {
     }
   }
 
-  private void hear(@Nullable Boolean master) {
-    where = master == null ? Where.UNKNOWN : master ? Where.HERE : Where.ELSEWHERE;
+  private void applyVrrpState(@Nullable Boolean master) {
+    location = master == null ? Location.UNKNOWN : master ? Location.HERE : Location.ELSEWHERE;
     warning =
         master != null
             ? null

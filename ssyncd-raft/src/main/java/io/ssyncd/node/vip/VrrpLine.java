@@ -18,14 +18,14 @@ record VrrpLine(boolean group, String name, VrrpState state, int priority) {
    */
   static final int MAX_NAME = 128;
 
-  private static final Pattern FORM =
+  private static final Pattern LINE_PATTERN =
       Pattern.compile("(INSTANCE|GROUP) \"([^\"]*)\" ([A-Z_]+)(?: ([0-9]{1,3}))?");
 
   /** Thrown when a line is not a valid keepalived notification. */
-  static final class Malformed extends Exception {
+  static final class MalformedLineException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    Malformed(String reason) {
+    MalformedLineException(String reason) {
       super(reason);
     }
 
@@ -39,16 +39,16 @@ record VrrpLine(boolean group, String name, VrrpState state, int priority) {
    * Parses one keepalived notification.
    *
    * @param line the text without its line terminator
-   * @throws Malformed if the line is invalid
+   * @throws MalformedLineException if the line is invalid
    */
-  static VrrpLine parse(String line) throws Malformed {
-    Matcher form = FORM.matcher(line);
+  static VrrpLine parse(String line) throws MalformedLineException {
+    Matcher form = LINE_PATTERN.matcher(line);
     if (!form.matches()) {
-      throw new Malformed("is not of the form INSTANCE \"NAME\" STATE PRIORITY");
+      throw new MalformedLineException("is not of the form INSTANCE \"NAME\" STATE PRIORITY");
     }
     String name = form.group(2);
     if (name.isEmpty() || name.length() > MAX_NAME) {
-      throw new Malformed(
+      throw new MalformedLineException(
           "has an instance name of "
               + name.length()
               + " characters, but 1 to "
@@ -57,11 +57,11 @@ record VrrpLine(boolean group, String name, VrrpState state, int priority) {
     }
     VrrpState state = VrrpState.of(form.group(3));
     if (state == null) {
-      throw new Malformed("has the unknown VRRP state " + form.group(3));
+      throw new MalformedLineException("has the unknown VRRP state " + form.group(3));
     }
     int priority = form.group(4) == null ? 0 : Integer.parseInt(form.group(4));
     if (priority > 255) {
-      throw new Malformed("has the priority " + priority + ", but the maximum is 255");
+      throw new MalformedLineException("has the priority " + priority + ", but the maximum is 255");
     }
     return new VrrpLine(form.group(1).equals("GROUP"), name, state, priority);
   }

@@ -1,6 +1,6 @@
 /**
  * Integrates with keepalived: detects whether this host holds the VIP, and writes the track file
- * that influences its VRRP priority. Internal API. Start with {@link Traffic} and {@link
+ * that influences its VRRP priority. Internal API. Start with {@link LocalVipMonitor} and {@link
  * TrackFile}.
  */
 @NullMarked

@@ -36,7 +36,7 @@ public final class Redaction {
     }
     Map<String, String> fields = new LinkedHashMap<>();
     for (WarningField field : new WarningField[] {WarningField.MEMBER, WarningField.SUBJECT}) {
-      String value = field.of(warning);
+      String value = field.valueIn(warning);
       if (value != null) {
         fields.put(field.key(), value);
       }

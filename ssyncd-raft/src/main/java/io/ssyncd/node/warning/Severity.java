@@ -17,7 +17,7 @@ public enum Severity {
   }
 
   /** Returns whether a member with such a warning is unhealthy. */
-  public boolean degrades() {
+  public boolean isUnhealthy() {
     return this != NOTICE;
   }
 }

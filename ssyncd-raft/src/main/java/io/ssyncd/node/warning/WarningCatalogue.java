@@ -25,10 +25,10 @@ import java.util.Optional;
  */
 @SuppressWarnings(
     "ImmutableEnumChecker") // The ImmutableEnumChecker warning is suppressed because the field list
-                            // is an immutable List.of.
+// is an immutable List.of.
 public enum WarningCatalogue {
   NO_QUORUM(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.CRITICAL,
       Privacy.PUBLIC,
       "The cluster has no quorum",
@@ -42,13 +42,13 @@ public enum WarningCatalogue {
       WarningField.LAST_KNOWN) {
     @Override
     public String advice(Warning warning) {
-      return "true".equals(WarningField.LAST_KNOWN.of(warning))
+      return "true".equals(WarningField.LAST_KNOWN.valueIn(warning))
           ? "Start the other members. Until then: ssyncdctl write all --last-known."
           : super.advice(warning);
     }
   },
   HALTED(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.CRITICAL,
       Privacy.PRIVATE,
       "The Raft log has halted",
@@ -57,7 +57,7 @@ public enum WarningCatalogue {
           + " gives the cause.",
       "Restart the daemon."),
   NOT_A_MEMBER(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.CRITICAL,
       Privacy.PRIVATE,
       "This daemon is not a member of the cluster",
@@ -67,7 +67,7 @@ public enum WarningCatalogue {
       "Follow the message, which gives either the command that adds this member or the steps to"
           + " rejoin with an empty data directory. If the removal was intended, stop this daemon."),
   MEMBERS_DIFFER(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The configured members differ from the cluster's",
@@ -76,7 +76,7 @@ public enum WarningCatalogue {
           + " cluster's membership applies.",
       "Update `cluster.members` in the configuration file. The message names the difference."),
   NOT_READY(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A member is not ready for a failover",
@@ -90,10 +90,10 @@ public enum WarningCatalogue {
       WarningField.IMPACT) {
     @Override
     public String advice(Warning warning) {
-      if ("catching-up".equals(WarningField.STATE.of(warning))) {
+      if ("catching-up".equals(WarningField.STATE.valueIn(warning))) {
         return "Wait until that member has caught up.";
       }
-      String subject = Objects.requireNonNullElse(WarningField.SUBJECT.of(warning), "");
+      String subject = Objects.requireNonNullElse(WarningField.SUBJECT.valueIn(warning), "");
       return switch (subject.split(" ", 2)[0]) {
         case "http" -> "On that member, check Pound's process, pound.cfg and http.enabled.";
         case "recent" -> "On that member, load the iptables rules, and check recent.enabled.";
@@ -107,7 +107,7 @@ public enum WarningCatalogue {
     }
   },
   OUT_OF_SERVICE(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A member is in maintenance mode",
@@ -117,7 +117,7 @@ public enum WarningCatalogue {
           + " clients.",
       "Run `ssyncdctl maintenance off` on that member when the maintenance is finished."),
   MEMBER_UNREACHABLE(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A member is unreachable",
@@ -125,7 +125,7 @@ public enum WarningCatalogue {
       "A member does not respond to requests on the cluster port.",
       "Check the daemon on that host and the network to it."),
   INBOUND_BLOCKED(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Other members cannot connect to this host",
@@ -136,7 +136,7 @@ public enum WarningCatalogue {
       "Allow the TCP port that the message names between all members, in both directions. See"
           + " [Ports](ports-and-paths.md#ports)."),
   LAG(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A member lags behind the leader",
@@ -144,7 +144,7 @@ public enum WarningCatalogue {
       "A member is more than 1,000 log entries or 5 s behind the leader.",
       "Check that host's disk and load."),
   TWO_NODES(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.NOTICE,
       Privacy.PUBLIC,
       "The cluster has only two voters",
@@ -153,7 +153,7 @@ public enum WarningCatalogue {
       "Add a witness with `ssyncdctl member add NAME HOST:PORT --witness`, then start the daemon on"
           + " that third host."),
   WITNESS_LEADS(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A witness is the leader",
@@ -161,7 +161,7 @@ public enum WarningCatalogue {
       "A witness is the leader, and no balancer is reachable to take over.",
       "Start a balancer, or restore the network to one."),
   DIGEST_DIFFERS(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Members hold different records",
@@ -172,7 +172,7 @@ public enum WarningCatalogue {
           + " lists the records that differ. Stop the member that differs from the majority, empty"
           + " its data directory and start it. That member then copies the state from the others."),
   RESTORE_UNFINISHED(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A snapshot restore is unfinished",
@@ -181,7 +181,7 @@ public enum WarningCatalogue {
           + " replicated state yet.",
       "Wait for the restore to finish, repeat it, or run `ssyncdctl snapshot abandon`."),
   CLOCK_OFFSET(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A member's clock is off",
@@ -192,7 +192,7 @@ public enum WarningCatalogue {
           + " least 2 s and most members' clocks agree with each other.",
       "Synchronise that member's clock with NTP."),
   SERVED_ALONE(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "This member served clients without a quorum",
@@ -203,7 +203,7 @@ public enum WarningCatalogue {
           + " sessions back into Pound.",
       "Start the missing members, and do not move the VIP until the warning clears."),
   CERTIFICATE_EXPIRES(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "This member's certificate expires soon or has expired",
@@ -213,7 +213,7 @@ public enum WarningCatalogue {
       "Run `ssyncd tls member NAME --out DIR` on the host with the CA, and replace this member's"
           + " certificate and key files with the new ones. No restart is needed."),
   TLS_RENEWAL_FAILED(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The new TLS files cannot be used",
@@ -222,7 +222,7 @@ public enum WarningCatalogue {
           + " used. The previous certificate stays in use until it expires.",
       "Fix the file that the message names."),
   PLAIN_TEXT(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "Members communicate without TLS",
@@ -234,7 +234,7 @@ public enum WarningCatalogue {
       "Create certificates with `ssyncd tls init`, or use a private network and"
           + " `cluster.key-file`."),
   NO_KEY(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "The pair has no shared key",
@@ -244,7 +244,7 @@ public enum WarningCatalogue {
           + " in the daemon's log at startup.",
       "Start both daemons with the same `--key-file`."),
   ALL_ADDRESSES(
-      Topic.CLUSTER,
+      WarningTopic.CLUSTER,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "The master in pair mode listens on all addresses",
@@ -256,7 +256,7 @@ public enum WarningCatalogue {
       "Choose one address with `-a` or `--bind`, or restart the master after the backup has"
           + " connected."),
   POUND_UNREACHABLE(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound is not reachable",
@@ -267,7 +267,7 @@ public enum WarningCatalogue {
       "Start the farm's Pound with `-s`. Check that `http.socket-dir` contains its socket, and that"
           + " `Name` in its `pound.cfg` is the farm's name."),
   POUND_STALLED(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound does not respond",
@@ -277,7 +277,7 @@ public enum WarningCatalogue {
           + " runs as a monitor (parent) process and a worker process, you need not restart it: run"
           + " `kill -9` on the worker, and the monitor starts a new one."),
   POUND_GARBAGE(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The session socket does not speak Pound's protocol",
@@ -286,7 +286,7 @@ public enum WarningCatalogue {
           + " where in the stream the invalid data is.",
       "Check that the process behind the session socket is Zevenet's fork of the Pound proxy."),
   POUND_PEER_REFUSED(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The session socket belongs to another user",
@@ -295,7 +295,7 @@ public enum WarningCatalogue {
           + " it nor writes to it.",
       "Stop that process. If Pound does not run as root, set `http.user` to its user."),
   POUND_SOCKET_INVALID(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The path of the session socket is not a socket",
@@ -304,7 +304,7 @@ public enum WarningCatalogue {
           + " type.",
       "Check `http.socket-dir`."),
   POUND_SESSIONS_LIMIT(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound holds more sessions than the limit",
@@ -313,7 +313,7 @@ public enum WarningCatalogue {
           + " replicated.",
       "Raise `http.max-sessions` on all members."),
   POUND_DEAF(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound sends no session events",
@@ -329,17 +329,17 @@ public enum WarningCatalogue {
       WarningField.MONITOR) {
     @Override
     public String advice(Warning warning) {
-      if ("false".equals(WarningField.MONITOR.of(warning))) {
+      if ("false".equals(WarningField.MONITOR.valueIn(warning))) {
         return "Restart that Pound. It has no monitor process to replace a killed worker.";
       }
-      String pid = WarningField.PID.of(warning);
+      String pid = WarningField.PID.valueIn(warning);
       return pid == null
           ? super.advice(warning)
           : "Run kill -9 " + pid + " now. Pound's monitor starts a new worker.";
     }
   },
   DEAF_LEADS(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The leader's Pound sends no session events",
@@ -349,7 +349,7 @@ public enum WarningCatalogue {
           + " that member.",
       "See `pound-deaf`."),
   MEMBER_UNPREPARED(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A member would refuse sessions after a failover",
@@ -363,7 +363,7 @@ public enum WarningCatalogue {
       "Run `status` on that member for the cause. Restart its Pound. While another member holds the"
           + " VIP, you can restart the affected member's Pound without disturbing clients."),
   CONFIGURATION_NEWER_THAN_PROCESS(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "pound.cfg changed after Pound started",
@@ -378,7 +378,7 @@ public enum WarningCatalogue {
           + " `pound.cfg` on any balancer. After a reordering, a session could be assigned to the"
           + " wrong service if that service has a backend with the same address."),
   RESTART_PENDING(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound has not read its changed pound.cfg",
@@ -388,7 +388,7 @@ public enum WarningCatalogue {
       "Restart that Pound. `ssyncdctl write --dry-run http` lists the sessions that Pound would"
           + " refuse with the new `pound.cfg`."),
   CONFIGURATION_DIFFERS(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "pound.cfg differs between members",
@@ -400,7 +400,7 @@ public enum WarningCatalogue {
           + " certificates, timeouts and logging, and may order the blocks of `pound.cfg`"
           + " differently."),
   CONFIGURATION_ERROR(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "pound.cfg cannot be parsed",
@@ -408,7 +408,7 @@ public enum WarningCatalogue {
       "A farm's `pound.cfg` cannot be parsed, or belongs to another farm.",
       "Fix the file and line that the message names."),
   NO_CONFIGURATION(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "pound.cfg does not exist",
@@ -418,7 +418,7 @@ public enum WarningCatalogue {
       "Check the path in `http.farms` or `http.config-pattern`. The file is read as soon as it"
           + " appears."),
   RENAMED_SERVICE(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Services have different names on this member",
@@ -429,7 +429,7 @@ public enum WarningCatalogue {
       "Use the same service names on all members. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   SESSIONS_REFUSED(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "This member's Pound would refuse sessions",
@@ -441,7 +441,7 @@ public enum WarningCatalogue {
       "Correct `pound.cfg` and restart that Pound. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   GLOBAL_SESSIONS(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Sessions of Pound's global services are not replicated",
@@ -454,7 +454,7 @@ public enum WarningCatalogue {
           + " replicated either. `ssyncd_sessions_untold_total` counts the affected sessions.",
       "Move each global service into a listener in `pound.cfg`."),
   MAINTENANCE_UNKNOWN(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Backends disabled with poundctl would be enabled after a failover",
@@ -464,7 +464,7 @@ public enum WarningCatalogue {
           + " warning appears only in `--check` and in the log at startup.",
       "Set `http.farms.FARM.poundctl`, or fix the failure that the message names."),
   POUNDCTL_FAILED(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "poundctl failed",
@@ -474,7 +474,7 @@ public enum WarningCatalogue {
           + " the sessions back from Pound's session socket.",
       "Fix the problem that the message names."),
   FOLLOWER_TRAFFIC(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Clients reach a follower",
@@ -485,7 +485,7 @@ public enum WarningCatalogue {
           + " unreachable or runs ssyncd 1.0.0.",
       "Move the VIP to the leader, or make this member the leader with `ssyncdctl switch master`."),
   NOT_KEPT_CURRENT(
-      Topic.POUND,
+      WarningTopic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A standby's Pound is not up to date",
@@ -500,7 +500,7 @@ public enum WarningCatalogue {
           + " this member's daemon or Pound has just started, wait for the warning to clear before"
           + " you put another balancer into maintenance mode."),
   SINK_FAILED(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Records could not be restored on this host",
@@ -510,7 +510,7 @@ public enum WarningCatalogue {
       "Fix the cause that the message names. Check that Pound is running, or that the farm's"
           + " firewall rules are loaded."),
   SINK_PARTIAL(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Some records could not be restored on this host",
@@ -523,7 +523,7 @@ public enum WarningCatalogue {
       "`ssyncdctl write all --dry-run` lists the refused records and the reason for each. Usually"
           + " this host's `pound.cfg` or firewall rules differ from those of the other members."),
   PROMOTION_LATE(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The promotion is taking longer than its deadline",
@@ -534,7 +534,7 @@ public enum WarningCatalogue {
           + " sessions it has finished writing.",
       "Wait. If `sink-failed` is also reported, fix the cause of that warning."),
   NOT_WRITTEN(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.NOTICE,
       Privacy.PUBLIC,
       "Some records would not be restored after a failover",
@@ -546,7 +546,7 @@ public enum WarningCatalogue {
           + " `promotion.write`. If no member needs the records any more, delete them with"
           + " `ssyncdctl clear`."),
   CLEAR_FAILED(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Cleared records remain in the kernel",
@@ -556,7 +556,7 @@ public enum WarningCatalogue {
       "Run `clear` or `purge` again. If the records stay in this host's kernel, they return to the"
           + " replicated state when this member becomes leader."),
   TABLE_FULL(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The limit on replicated records is reached",
@@ -565,7 +565,7 @@ public enum WarningCatalogue {
           + " not replicated.",
       "Raise the limit, or find out what creates so many records."),
   UNFIT_CHANGES(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Changes were too large for a Raft log entry",
@@ -574,7 +574,7 @@ public enum WarningCatalogue {
           + " into a Raft log entry.",
       "This is a bug. Report it with the daemon's log."),
   FEED_REFUSED(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Replication of a farm or record kind cannot start",
@@ -583,7 +583,7 @@ public enum WarningCatalogue {
           + " this host.",
       "Fix the cause that the message names. The daemon retries every 30 s."),
   TOO_MANY_FEEDS(
-      Topic.WRITES,
+      WarningTopic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Replication is started for too many farms",
@@ -593,7 +593,7 @@ public enum WarningCatalogue {
           + " one farm, and all nftables maps count as another.",
       "Stop some farms with `ssyncdctl stop http FARM`."),
   TABLE_EMPTIED(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A kernel table or map was recreated empty",
@@ -604,7 +604,7 @@ public enum WarningCatalogue {
           + " write them back.",
       "Find out which program reloads the firewall rules so often."),
   XT_RECENT_MISSING(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "This host has no xt_recent tables",
@@ -612,7 +612,7 @@ public enum WarningCatalogue {
       "This host has no `xt_recent` tables. The module is not loaded, or no rule uses it.",
       "Load the farm's rules, or set `recent.enabled = false`."),
   TABLE_MISSING(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An xt_recent table is missing",
@@ -623,7 +623,7 @@ public enum WarningCatalogue {
       "Load the same iptables rules as on the other members. If the farm no longer exists, run"
           + " `ssyncdctl clear recent TABLE`."),
   TABLE_LIMIT(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "An xt_recent table is too small",
@@ -632,7 +632,7 @@ public enum WarningCatalogue {
           + " replicated entries are not written to this host's kernel.",
       "Give `xt_recent` the same `ip_list_tot` on all members."),
   TABLE_UNREADABLE(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A kernel table cannot be read",
@@ -641,7 +641,7 @@ public enum WarningCatalogue {
           + " daemon retries.",
       "Fix the cause that the message names."),
   JIFFIES_CLOCK(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The kernel's jiffies counter cannot be read",
@@ -651,7 +651,7 @@ public enum WarningCatalogue {
       "The message gives the cause. Usually the daemon cannot read `/proc/timer_list`, which only"
           + " root may read."),
   RECENT_FAILURE(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "An internal error occurred while reading kernel tables",
@@ -659,7 +659,7 @@ public enum WarningCatalogue {
       "An internal error prevented ssyncd from reading the xt_recent tables. The read is retried.",
       "This is a bug. Report it with the daemon's log."),
   TABLE_HITS(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Some xt_recent entries have too many hits to replicate in full",
@@ -670,7 +670,7 @@ public enum WarningCatalogue {
           + " lost hits.",
       "Use a `--hitcount` of at most 4,096."),
   TABLE_SLOW(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A large table or map is polled infrequently",
@@ -682,7 +682,7 @@ public enum WarningCatalogue {
       "Split the clients among several tables or maps. Alternatively, lower `ip_list_tot` for"
           + " xt_recent, or the `size` or `timeout` of an nftables map."),
   REMOVAL_FAILED(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Expired entries cannot be removed",
@@ -690,7 +690,7 @@ public enum WarningCatalogue {
       "ssyncd cannot remove expired entries from a table in this host's kernel.",
       "Fix the cause that the message names. The daemon retries every 0.5 s."),
   CONNTRACK_FAILED(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The conntrack tool is not running",
@@ -700,7 +700,7 @@ public enum WarningCatalogue {
       "The message gives the cause. The `conntrack` program needs CAP_NET_ADMIN and the kernel's"
           + " `nf_conntrack_netlink`."),
   CONNTRACK_SILENT(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "conntrack reports no new clients",
@@ -711,7 +711,7 @@ public enum WarningCatalogue {
           + " uses conntrack, or all packets of these clients are dropped, set `recent.conntrack ="
           + " off`."),
   NFT_MAP_MISSING(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An nftables map is missing",
@@ -725,7 +725,7 @@ public enum WarningCatalogue {
           + " exists, run `ssyncdctl clear nft FAMILY TABLE MAP`. See"
           + " [nftables](../guides/nftables.md)."),
   NFT_TYPE_DIFFERS(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "An nftables map is declared differently",
@@ -735,7 +735,7 @@ public enum WarningCatalogue {
           + " and the replicated declaration.",
       "Compare the output of `nft -t list maps` on all members, and declare the map identically."),
   NFT_MAP_FULL(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An nftables map is almost full",
@@ -744,7 +744,7 @@ public enum WarningCatalogue {
           + " no sticky session.",
       "Raise the map's `size` in the nftables rules on all members."),
   NFT_MAPS_TWICE(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "nft.maps has a duplicate",
@@ -753,7 +753,7 @@ public enum WarningCatalogue {
           + " startup and in the output of `ssyncd --check`.",
       "Remove the duplicate, or correct it if you meant another map."),
   NFT_UNAVAILABLE(
-      Topic.KERNEL,
+      WarningTopic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The kernel's nftables cannot be queried through netlink",
@@ -763,7 +763,7 @@ public enum WarningCatalogue {
       "The message gives the cause. The daemon needs CAP_NET_ADMIN, the kernel needs `nf_tables`,"
           + " and Java needs a temporary directory that is not mounted `noexec`."),
   VIP_ELSEWHERE(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The leader does not hold the VIP",
@@ -775,7 +775,7 @@ public enum WarningCatalogue {
           + " up leadership with `ssyncdctl switch backup`. If no member holds the VIP,"
           + " keepalived's log gives the cause."),
   VIP_TWICE(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Several hosts hold the VIP",
@@ -785,7 +785,7 @@ public enum WarningCatalogue {
       "Restore VRRP traffic between the hosts that hold the VIP. On a host where keepalived was"
           + " killed, start keepalived or remove the VIP with `ip addr del`."),
   VIP_UNKNOWN(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The VIP holder is unknown",
@@ -797,7 +797,7 @@ public enum WarningCatalogue {
           + " next reports a VRRP state through its notify FIFO. Reloading keepalived does not"
           + " always make it report its VRRP state."),
   VIP_REFUSED(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "keepalived would not take the VIP on a host",
@@ -807,7 +807,7 @@ public enum WarningCatalogue {
           + " check of Pound.",
       "Read keepalived's log on that host, and check whether its Pound hangs."),
   VIP_FLAPS(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The VIP is flapping",
@@ -818,7 +818,7 @@ public enum WarningCatalogue {
           + " `promotion.hold-down` time.",
       "Read keepalived's log for the cause."),
   TRACK_FILE(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The track file cannot be written",
@@ -828,7 +828,7 @@ public enum WarningCatalogue {
           + " file.",
       "Check the permissions, free space and disk of the track file's directory."),
   NOTIFY_FIFO(
-      Topic.VIP,
+      WarningTopic.VIP,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "keepalived's notify FIFO cannot be read",
@@ -840,7 +840,7 @@ public enum WarningCatalogue {
           + " the user name, keepalived 2.2.7 removes the FIFO at a reload and does not create it"
           + " again."),
   FILES_DIFFER(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A file set is configured differently on members",
@@ -853,7 +853,7 @@ public enum WarningCatalogue {
       "Make `files.sets` the same on all members, and run `ssyncdctl reload` there. Changes to"
           + " `path` and `members` need a restart."),
   FILES_UNPUBLISHED(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Local edits are not published",
@@ -864,7 +864,7 @@ public enum WarningCatalogue {
       "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
           + " restore SET --last-known` undoes it."),
   FILES_WITHHELD(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Some files of a file set are not replicated",
@@ -876,7 +876,7 @@ public enum WarningCatalogue {
       "Fix each file as the message says, or add it to `exclude` on all members. The file is"
           + " published, and the warning clears, when the cause is gone."),
   FILES_NOT_STARTED(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A file set has not been started",
@@ -885,7 +885,7 @@ public enum WarningCatalogue {
           + " the cluster yet. None of its files are replicated.",
       "Run `ssyncdctl files write SET` on the member that has the correct files."),
   FILES_DISPLACED(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A local edit was replaced or rolled back",
@@ -900,7 +900,7 @@ public enum WarningCatalogue {
       "Review the conflict copy on the member that the message names. The warning clears when the"
           + " edit is published, or when you run `ssyncdctl files dismiss SET` on any member."),
   FILES_ASIDE(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "This host has conflict copies of local edits",
@@ -914,7 +914,7 @@ public enum WarningCatalogue {
           + " warning. If the warning `files-displaced` also names these copies, run `ssyncdctl"
           + " files dismiss SET` before you delete them."),
   FILES_BEHIND(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A member lacks the live version of a file set",
@@ -925,7 +925,7 @@ public enum WarningCatalogue {
           + " very first version was published and then rolled back.",
       "Fix the cause that the message names. The daemon retries."),
   FILES_SHRUNK(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Most files of a file set have disappeared",
@@ -937,7 +937,7 @@ public enum WarningCatalogue {
           + " files back. If you deleted the files on purpose, run `ssyncdctl files write SET"
           + " --force` to delete them on all members."),
   FILES_ONE_COPY(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Only one member has the live version of a file set",
@@ -946,7 +946,7 @@ public enum WarningCatalogue {
           + " disk fails.",
       "Start another member of the file set, so that it makes a second copy."),
   FILES_UNWATCHED(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The kernel has no inotify watches left",
@@ -954,7 +954,7 @@ public enum WarningCatalogue {
       "The kernel has no inotify watches left, so directories are polled every 10 s instead.",
       "Raise `fs.inotify.max_user_watches`."),
   FILES_SANDBOX(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The systemd unit blocks a file set",
@@ -965,7 +965,7 @@ public enum WarningCatalogue {
       "Install [files.conf](../../deploy/systemd/files.conf) as a drop-in of the systemd unit, list"
           + " the file set's directory in that drop-in, and restart the daemon."),
   FILES_PROGRAM(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A file set's check or reload program cannot be run",
@@ -975,7 +975,7 @@ public enum WarningCatalogue {
           + " startup and in the output of `ssyncd --check`.",
       "Install the program, or check its path and permissions."),
   FILES_PLAIN_TEXT(
-      Topic.FILES,
+      WarningTopic.FILES,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "Files are replicated without TLS",
@@ -984,7 +984,7 @@ public enum WarningCatalogue {
           + " in the daemon's log at startup and in the output of `ssyncd --check`.",
       "Set `cluster.tls`. `ssyncd tls init` creates certificates."),
   DATA_NOT_STARTED(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A dataset has not been started",
@@ -994,7 +994,7 @@ public enum WarningCatalogue {
       "On the member that holds the data, run `ssyncdctl switch master`, then `ssyncdctl data start"
           + " SET`."),
   DATA_NOT_LIVE(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A dataset is not live on the leader",
@@ -1004,7 +1004,7 @@ public enum WarningCatalogue {
       "Start a member that has a replica, or run `ssyncdctl switch master` on one. `ssyncdctl data`"
           + " lists the replicas."),
   DATA_BEHIND(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A replica of a dataset is out of date",
@@ -1016,7 +1016,7 @@ public enum WarningCatalogue {
           + " `data.port`, and that the bandwidth limit `data.limit` exceeds the rate at which"
           + " applications write to the dataset."),
   DATA_AWAY(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An absent member will soon need a full dataset transfer",
@@ -1028,7 +1028,7 @@ public enum WarningCatalogue {
       "Start the absent member before `data.away` has elapsed. If it returns later, it needs a full"
           + " transfer of the dataset."),
   DATA_FULL(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The pool of a dataset is full",
@@ -1042,7 +1042,7 @@ public enum WarningCatalogue {
           + " newest snapshot with one that lacks the deleted files, run `data snapshot SET`, then"
           + " `data pull SET` on each other balancer."),
   DATA_BUSY(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A dataset is still in use on the former leader",
@@ -1053,7 +1053,7 @@ public enum WarningCatalogue {
           + " To release the dataset automatically whenever this member stops being the leader,"
           + " configure the [`draining` hook](hooks.md#hooks)."),
   DATA_FAILED(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A dataset operation failed",
@@ -1062,7 +1062,7 @@ public enum WarningCatalogue {
       "Fix the cause that the message names. `ssyncd --check` tests the ZFS or btrfs programs and"
           + " the storage pools."),
   DATA_ASIDE(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.NOTICE,
       Privacy.PUBLIC,
       "Unreplicated data was kept as a preserved copy",
@@ -1073,7 +1073,7 @@ public enum WarningCatalogue {
           + " leader. `ssyncdctl data drop NAME` destroys the preserved copy and clears the"
           + " warning."),
   DATA_NESTED(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Part of a dataset's directory is not replicated",
@@ -1084,7 +1084,7 @@ public enum WarningCatalogue {
           + " dataset. If its contents need no replica, list its path in"
           + " `data.sets.NAME.unreplicated` on all members, and restart the members one by one."),
   DATA_STRAY(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A standby has files at a dataset's live path",
@@ -1096,7 +1096,7 @@ public enum WarningCatalogue {
           + " standby. If they reappear, use the `follower` [hook](hooks.md#hooks) to stop the"
           + " program that writes them."),
   DATA_DIFFER(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Members declare different datasets",
@@ -1105,7 +1105,7 @@ public enum WarningCatalogue {
       "Make `data.sets` the same on all members, including witnesses, and restart them one by"
           + " one."),
   DATA_PORT(
-      Topic.DATASETS,
+      WarningTopic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The dataset port cannot be opened",
@@ -1114,7 +1114,7 @@ public enum WarningCatalogue {
           + " daemon retries.",
       "Stop the process that uses the port, or configure another port and restart."),
   ADDRESS_LOOPBACK(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A member has a loopback address",
@@ -1124,7 +1124,7 @@ public enum WarningCatalogue {
           + " daemon's log at startup and in the output of `ssyncd --check`.",
       "Put the host's non-loopback IP address in `cluster.members`, or correct `/etc/hosts`."),
   BOUND_TO_LOOPBACK(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "This member listens on a loopback address",
@@ -1134,7 +1134,7 @@ public enum WarningCatalogue {
       "Put the host's non-loopback IP address in `cluster.members`, or correct `/etc/hosts`. Then"
           + " restart this daemon."),
   ADDRESS_UNRESOLVED(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A member's host name does not resolve",
@@ -1143,7 +1143,7 @@ public enum WarningCatalogue {
           + " the daemon's log at startup and in the output of `ssyncd --check`.",
       "Use an IP address, or add the name to `/etc/hosts`."),
   ADDRESS_NOT_LOCAL(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "This member's address is not configured on this host",
@@ -1155,7 +1155,7 @@ public enum WarningCatalogue {
       "Check that the key `node` names the member that runs on this host, and that a network"
           + " interface has that member's address."),
   SECTION_NOT_ENABLED(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A configuration section is ignored because it lacks enabled = true",
@@ -1166,7 +1166,7 @@ public enum WarningCatalogue {
           + " --check`.",
       "Set `enabled = true`. An explicit `enabled = false` silences the warning."),
   FORWARDING_OFF(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "IP forwarding is off",
@@ -1177,7 +1177,7 @@ public enum WarningCatalogue {
       "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning if"
           + " no clients use that address family."),
   NOT_CHECKED(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A part of the setup could not be checked",
@@ -1187,7 +1187,7 @@ public enum WarningCatalogue {
           + " only in the daemon's log at startup and in the output of `ssyncd --check`.",
       "Run `ssyncd --check` as root, and check the resolver."),
   DISK_LOW(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The disk of the Raft log is almost full",
@@ -1196,7 +1196,7 @@ public enum WarningCatalogue {
           + " `cluster.min-free`, the member hands over leadership and stops replicating.",
       "Free up some disk space. The message names the directory, its free space and the minimum."),
   DISK_FULL(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.CRITICAL,
       Privacy.PUBLIC,
       "The disk of the Raft log is full",
@@ -1207,7 +1207,7 @@ public enum WarningCatalogue {
       "Free up the amount of disk space that the message names. The member then starts"
           + " automatically."),
   DATA_DIRECTORY_GONE(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The data directory was removed or replaced",
@@ -1216,7 +1216,7 @@ public enum WarningCatalogue {
       "Restart the daemon while a majority of the other members is in sync. The restarted daemon"
           + " then copies the replicated state from the other members."),
   CONTROL_OPEN(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "The permissions of the control socket are too wide",
@@ -1226,7 +1226,7 @@ public enum WarningCatalogue {
       "Set `control.mode` to `0660`, and grant access through Unix groups: see [the guide to access"
           + " control](../guides/access.md)."),
   KEY_READABLE(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The permissions of the TLS key are too wide",
@@ -1234,7 +1234,7 @@ public enum WarningCatalogue {
       "Every user on this host can read the private key of `cluster.tls`.",
       "Run `chmod 600` on the key."),
   OTHERS_CAN_CHANGE(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "The permissions of a trusted file are too wide",
@@ -1247,7 +1247,7 @@ public enum WarningCatalogue {
       "Run the command in the message. Keep keepalived's track file and notify FIFO in a directory"
           + " that only root can write, not in `/tmp`."),
   HOOK_FAILED(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A hook failed",
@@ -1256,7 +1256,7 @@ public enum WarningCatalogue {
           + " started. The warning lasts until the hook succeeds.",
       "The message names the hook and the cause. The daemon's log contains the hook's output."),
   HOOK_SKIPPED(
-      Topic.HOST,
+      WarningTopic.HOST,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Hook runs were skipped",
@@ -1265,7 +1265,7 @@ public enum WarningCatalogue {
           + " limit of 64 calls.",
       "Make the hooks faster, or shorten `hooks.timeout`."),
   IMPORT_DISCONNECTED(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The legacy master is unreachable",
@@ -1275,7 +1275,7 @@ public enum WarningCatalogue {
           + " reconnects.",
       "Check that the legacy master is running. The message gives the last error."),
   OLD_BACKUPS(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "Legacy backups receive sessions in plain text",
@@ -1286,7 +1286,7 @@ public enum WarningCatalogue {
       "Keep the backups that run the C++ ssyncd on a private network, and remove the `legacy`"
           + " section after the migration."),
   OLD_BACKUPS_NOT_SERVED(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The port for legacy backups cannot be opened",
@@ -1294,7 +1294,7 @@ public enum WarningCatalogue {
       "The port in `legacy.listen` cannot be opened. The daemon retries.",
       "Fix the cause that the message names."),
   OLD_BACKUP_IDS(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Sessions with large ids are not sent to legacy backups",
@@ -1304,7 +1304,7 @@ public enum WarningCatalogue {
       "There is no fix, because the C++ ssyncd's protocol limits service and backend ids to 255. A"
           + " failover to a host that runs the C++ ssyncd loses the sessions with larger ids."),
   OLD_BACKUP_PLACES(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Sessions of unknown backends are not sent to legacy backups",
@@ -1315,7 +1315,7 @@ public enum WarningCatalogue {
       "Make `pound.cfg` the same on all members, and restart each Pound whose file changed."
           + " If you change nothing, the warning clears when the unsent sessions expire."),
   OLD_BACKUP_SERVICES(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A legacy backup stores the sessions of only one service per listener",
@@ -1326,7 +1326,7 @@ public enum WarningCatalogue {
       "There is no fix for this defect of the C++ ssyncd. Avoid moving the VIP to a standby that"
           + " runs the C++ ssyncd."),
   LEGACY_SOCKET(
-      Topic.OLD_PAIR,
+      WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The legacy control socket cannot be created",
@@ -1347,7 +1347,7 @@ public enum WarningCatalogue {
   }
 
   private final String code = name().toLowerCase(Locale.ROOT).replace('_', '-');
-  private final Topic topic;
+  private final WarningTopic topic;
   private final Severity severity;
   private final Privacy privacy;
   private final String title;
@@ -1367,7 +1367,7 @@ public enum WarningCatalogue {
    *     have
    */
   WarningCatalogue(
-      Topic topic,
+      WarningTopic topic,
       Severity severity,
       Privacy privacy,
       String title,
@@ -1433,7 +1433,7 @@ public enum WarningCatalogue {
     return code;
   }
 
-  Topic topic() {
+  WarningTopic topic() {
     return topic;
   }
 

@@ -52,12 +52,12 @@ public enum WarningField {
   }
 
   /** Pairs this field with a value, for {@link WarningCatalogue#with}. */
-  public Value is(Object value) {
+  public Value withValue(Object value) {
     return new Value(this, value.toString());
   }
 
   /** Returns this field's value in a warning, or null if it is absent. */
-  public @Nullable String of(Warning warning) {
+  public @Nullable String valueIn(Warning warning) {
     return warning.fields().get(key);
   }
 

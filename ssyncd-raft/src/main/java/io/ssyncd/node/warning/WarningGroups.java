@@ -43,23 +43,23 @@ public final class WarningGroups {
    * advice, and then their effects. The advice of the first warning applies to the whole group.
    * Groups are in the order of their causes.
    */
-  public static List<List<Warning>> of(List<Warning> warnings) {
+  public static List<List<Warning>> groupByCause(List<Warning> warnings) {
     Map<List<String>, List<Warning>> groups = new LinkedHashMap<>();
     List<Warning> effects = new ArrayList<>();
     for (Warning warning : warnings) {
       if (causeOf(warning, warnings) == null) {
-        groups.computeIfAbsent(key(warning), unused -> new ArrayList<>()).add(warning);
+        groups.computeIfAbsent(groupKey(warning), unused -> new ArrayList<>()).add(warning);
       } else {
         effects.add(warning);
       }
     }
     for (Warning effect : effects) {
-      Objects.requireNonNull(groups.get(key(rootCause(effect, warnings)))).add(effect);
+      Objects.requireNonNull(groups.get(groupKey(rootCause(effect, warnings)))).add(effect);
     }
     return List.copyOf(groups.values());
   }
 
-  private static List<String> key(Warning cause) {
+  private static List<String> groupKey(Warning cause) {
     return List.of(cause.code(), WarningCatalogue.adviceFor(cause));
   }
 
@@ -86,7 +86,9 @@ public final class WarningGroups {
           .orElse(null);
     }
     return all.stream()
-        .filter(cause -> same(WarningField.MEMBER, cause, effect) && explains(cause, entry, effect))
+        .filter(
+            cause ->
+                haveSameField(WarningField.MEMBER, cause, effect) && explains(cause, entry, effect))
         .min(Comparator.comparing(cause -> !preventsWrites(cause)))
         .orElse(null);
   }
@@ -96,7 +98,7 @@ public final class WarningGroups {
    * This relation must have no cycles.
    */
   private static boolean explains(Warning cause, WarningCatalogue entry, Warning effect) {
-    boolean sameSubject = same(WarningField.SUBJECT, cause, effect);
+    boolean sameSubject = haveSameField(WarningField.SUBJECT, cause, effect);
     return switch (entry) {
       case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
       case PROMOTION_LATE -> WarningCatalogue.SINK_FAILED.matches(cause);
@@ -111,7 +113,7 @@ public final class WarningGroups {
   }
 
   private static boolean explainsUnreadiness(Warning cause) {
-    return WarningCatalogue.severityOf(cause).degrades()
+    return WarningCatalogue.severityOf(cause).isUnhealthy()
         && !WarningCatalogue.NOT_READY.matches(cause)
         && !WarningCatalogue.MEMBER_UNPREPARED.matches(cause);
   }
@@ -124,8 +126,8 @@ public final class WarningGroups {
    * Returns whether both warnings have the same value in the field. An absent field, as in warnings
    * from ssyncd 1.0.0, matches nothing.
    */
-  private static boolean same(WarningField field, Warning one, Warning other) {
-    String value = field.of(one);
-    return value != null && value.equals(field.of(other));
+  private static boolean haveSameField(WarningField field, Warning one, Warning other) {
+    String value = field.valueIn(one);
+    return value != null && value.equals(field.valueIn(other));
   }
 }

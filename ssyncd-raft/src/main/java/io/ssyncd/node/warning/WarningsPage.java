@@ -54,26 +54,26 @@ public final class WarningsPage {
     if (args.length != 1) {
       throw new IllegalArgumentException("Usage: " + COMMAND);
     }
-    Files.writeString(Path.of(args[0]), text());
+    Files.writeString(Path.of(args[0]), render());
   }
 
-  static String text() {
+  static String render() {
     StringBuilder page = new StringBuilder();
     page.append("<!-- Generated from WarningCatalogue.java. Do not edit. To regenerate, run:\n")
         .append(COMMAND)
         .append("\n-->\n")
         .append(INTRODUCTION);
     for (WarningField field : WarningField.values()) {
-      row(page, field.key(), codesWith(field), field.meaning());
+      appendRow(page, field.key(), codesWith(field), field.meaning());
     }
-    for (Topic topic : Topic.values()) {
+    for (WarningTopic topic : WarningTopic.values()) {
       page.append("\n## ")
           .append(topic.heading())
           .append("\n\n| Code | Severity, privacy | Meaning | Action |\n|---|---|---|---|\n");
       for (WarningCatalogue entry : WarningCatalogue.values()) {
         if (entry.topic() == topic) {
           String privacy = entry.privacy().name().toLowerCase(Locale.ROOT);
-          row(
+          appendRow(
               page,
               "`" + entry.code() + "`",
               entry.severity().word() + ", " + privacy,
@@ -94,7 +94,7 @@ public final class WarningsPage {
     return codes.isEmpty() ? "any" : codes;
   }
 
-  private static void row(StringBuilder page, String... cells) {
+  private static void appendRow(StringBuilder page, String... cells) {
     page.append("| ").append(String.join(" | ", cells)).append(" |\n");
   }
 }

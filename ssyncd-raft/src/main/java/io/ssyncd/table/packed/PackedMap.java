@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
 public final class PackedMap {
   private static final int SEGMENT_BYTES = 2048;
 
-  private final int countedAt;
+  private final int keyPrefixBytes;
   private final Hash hash;
   private byte[][] segments;
-  private int count = 1;
+  private int segmentCount = 1;
   private int size;
   private long bytes;
 
@@ -28,11 +28,11 @@ public final class PackedMap {
    * Incremented for each view. A segment from an earlier generation may be shared with a view, so
    * it must be copied before a write.
    */
-  private final AtomicLong owner = new AtomicLong();
+  private final AtomicLong viewGeneration = new AtomicLong();
 
   /** A hash function for encoded keys. */
   interface Hash {
-    long of(byte[] from, int at, int length);
+    long of(byte[] from, int offset, int length);
   }
 
   /**
@@ -42,32 +42,32 @@ public final class PackedMap {
   @FunctionalInterface
   public interface Reader<T extends @Nullable Object> {
     /** Decodes the record in the given range of the array. */
-    T read(byte[] from, int at, int length);
+    T read(byte[] from, int offset, int length);
   }
 
   /** Receives the old bytes of a record just before the record is removed or replaced. */
   @FunctionalInterface
-  public interface Gone {
+  public interface RemovalListener {
     /** A listener that does nothing. */
-    Gone UNSEEN = (from, at, length) -> {};
+    RemovalListener IGNORE = (from, offset, length) -> {};
 
     /** Called with the array range that holds the old record. */
-    void was(byte[] from, int at, int length);
+    void onRemoved(byte[] from, int offset, int length);
   }
 
   /**
    * Creates an empty map.
    *
-   * @param countedAt the number of key bytes that precede the key's length byte
+   * @param keyPrefixBytes the number of key bytes that precede the key's length byte
    */
-  public PackedMap(int countedAt) {
-    this(countedAt, SipHash.OF_THIS_PROCESS);
+  public PackedMap(int keyPrefixBytes) {
+    this(keyPrefixBytes, SipHash.RANDOMLY_KEYED);
   }
 
-  PackedMap(int countedAt, Hash hash) {
-    this.countedAt = countedAt;
+  PackedMap(int keyPrefixBytes, Hash hash) {
+    this.keyPrefixBytes = keyPrefixBytes;
     this.hash = hash;
-    this.segments = new byte[][] {Segment.of(0, 0, 0)};
+    this.segments = new byte[][] {PackedSegment.allocate(0, 0, 0)};
   }
 
   /** Returns the number of records. */
@@ -79,25 +79,25 @@ public final class PackedMap {
    * Inserts a record, or replaces the record with the same key.
    *
    * @param record an array that starts with the encoded record
-   * @param gone receives the replaced record, if that record was different
+   * @param removalListener receives the replaced record, if that record was different
    * @return whether the map changed
    */
-  public boolean put(byte[] record, int length, Gone gone) {
-    int keyLength = countedAt + 1 + (record[countedAt] & 0xFF);
+  public boolean put(byte[] record, int length, RemovalListener removalListener) {
+    int keyLength = keyPrefixBytes + 1 + (record[keyPrefixBytes] & 0xFF);
     int keyHash = (int) hash.of(record, 0, keyLength);
-    int place = place(keyHash);
-    byte[] segment = segments[place];
-    int found = Segment.find(segment, keyHash, record, keyLength);
+    int segmentIndex = segmentIndex(keyHash);
+    byte[] segment = segments[segmentIndex];
+    int found = PackedSegment.find(segment, keyHash, record, keyLength);
     if (found < 0) {
-      segments[place] = Segment.add(own(segment), keyHash, record, 0, length);
+      segments[segmentIndex] = PackedSegment.add(copyIfShared(segment), keyHash, record, 0, length);
       size++;
       bytes += length;
-    } else if (Segment.isSame(segment, found, record, length)) {
+    } else if (PackedSegment.recordEquals(segment, found, record, length)) {
       return false;
     } else {
-      int before = Segment.length(segment, found);
-      gone.was(segment, Segment.at(segment, found), before);
-      segments[place] = Segment.replace(own(segment), found, record, length);
+      int before = PackedSegment.length(segment, found);
+      removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), before);
+      segments[segmentIndex] = PackedSegment.replace(copyIfShared(segment), found, record, length);
       bytes += length - before;
     }
     resize();
@@ -107,20 +107,20 @@ public final class PackedMap {
   /**
    * Removes the record with the given key.
    *
-   * @param gone receives the removed record
+   * @param removalListener receives the removed record
    * @return whether the record existed
    */
-  public boolean remove(byte[] key, Gone gone) {
+  public boolean remove(byte[] key, RemovalListener removalListener) {
     int keyHash = (int) hash.of(key, 0, key.length);
-    int place = place(keyHash);
-    byte[] segment = segments[place];
-    int found = Segment.find(segment, keyHash, key, key.length);
+    int segmentIndex = segmentIndex(keyHash);
+    byte[] segment = segments[segmentIndex];
+    int found = PackedSegment.find(segment, keyHash, key, key.length);
     if (found < 0) {
       return false;
     }
-    int length = Segment.length(segment, found);
-    gone.was(segment, Segment.at(segment, found), length);
-    segments[place] = Segment.remove(own(segment), found);
+    int length = PackedSegment.length(segment, found);
+    removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), length);
+    segments[segmentIndex] = PackedSegment.remove(copyIfShared(segment), found);
     size--;
     bytes -= length;
     resize();
@@ -130,11 +130,14 @@ public final class PackedMap {
   /** Returns the record with the given key, decoded by {@code reader}, or null if there is none. */
   public <T> @Nullable T get(byte[] key, Reader<T> reader) {
     int keyHash = (int) hash.of(key, 0, key.length);
-    byte[] segment = segments[place(keyHash)];
-    int found = Segment.find(segment, keyHash, key, key.length);
+    byte[] segment = segments[segmentIndex(keyHash)];
+    int found = PackedSegment.find(segment, keyHash, key, key.length);
     return found < 0
         ? null
-        : reader.read(segment, Segment.at(segment, found), Segment.length(segment, found));
+        : reader.read(
+            segment,
+            PackedSegment.recordOffset(segment, found),
+            PackedSegment.length(segment, found));
   }
 
   /**
@@ -142,23 +145,25 @@ public final class PackedMap {
    * Several threads may call this method concurrently.
    */
   public PackedView view() {
-    owner.incrementAndGet();
-    return new PackedView(Arrays.copyOf(segments, count), size);
+    viewGeneration.incrementAndGet();
+    return new PackedView(Arrays.copyOf(segments, segmentCount), size);
   }
 
   /**
    * Returns the segment for a key hash. With 2^n to 2^(n+1) segments, the low n or n + 1 bits of
    * the hash select the segment.
    */
-  private int place(int keyHash) {
-    int half = Integer.highestOneBit(count);
-    int place = keyHash & (2 * half - 1);
-    return place < count ? place : place - half;
+  private int segmentIndex(int keyHash) {
+    int half = Integer.highestOneBit(segmentCount);
+    int segmentIndex = keyHash & (2 * half - 1);
+    return segmentIndex < segmentCount ? segmentIndex : segmentIndex - half;
   }
 
-  private byte[] own(byte[] segment) {
-    long own = owner.get();
-    return Segment.owner(segment) == own ? segment : Segment.copy(segment, own);
+  private byte[] copyIfShared(byte[] segment) {
+    long generation = viewGeneration.get();
+    return PackedSegment.generation(segment) == generation
+        ? segment
+        : PackedSegment.copy(segment, generation);
   }
 
   /**
@@ -166,57 +171,62 @@ public final class PackedMap {
    * segments than records.
    */
   private void resize() {
-    if (bytes > (long) count * SEGMENT_BYTES && count < size) {
+    if (bytes > (long) segmentCount * SEGMENT_BYTES && segmentCount < size) {
       split();
-    } else if (bytes < (long) count * (SEGMENT_BYTES / 2) && count > 1) {
+    } else if (bytes < (long) segmentCount * (SEGMENT_BYTES / 2) && segmentCount > 1) {
       merge();
     }
   }
 
   private void split() {
-    int half = Integer.highestOneBit(count);
-    byte[] from = segments[count - half];
-    int records = Segment.count(from);
-    int going = 0;
-    int goingBytes = 0;
+    int half = Integer.highestOneBit(segmentCount);
+    byte[] from = segments[segmentCount - half];
+    int records = PackedSegment.count(from);
+    int movedRecords = 0;
+    int movedBytes = 0;
     for (int i = 0; i < records; i++) {
-      if ((Segment.hash(from, i) & half) != 0) {
-        going++;
-        goingBytes += Segment.length(from, i);
+      if ((PackedSegment.hash(from, i) & half) != 0) {
+        movedRecords++;
+        movedBytes += PackedSegment.length(from, i);
       }
     }
-    byte[] goes = Segment.of(owner.get(), going, goingBytes);
-    byte[] stays = Segment.of(owner.get(), records - going, Segment.used(from) - goingBytes);
+    byte[] newSegment = PackedSegment.allocate(viewGeneration.get(), movedRecords, movedBytes);
+    byte[] keptSegment =
+        PackedSegment.allocate(
+            viewGeneration.get(),
+            records - movedRecords,
+            PackedSegment.usedBytes(from) - movedBytes);
     for (int i = 0; i < records; i++) {
-      if ((Segment.hash(from, i) & half) != 0) {
-        goes = moved(from, i, goes);
+      if ((PackedSegment.hash(from, i) & half) != 0) {
+        newSegment = copyRecord(from, i, newSegment);
       } else {
-        stays = moved(from, i, stays);
+        keptSegment = copyRecord(from, i, keptSegment);
       }
     }
-    if (count == segments.length) {
-      segments = Arrays.copyOf(segments, count + count / 2 + 1);
+    if (segmentCount == segments.length) {
+      segments = Arrays.copyOf(segments, segmentCount + segmentCount / 2 + 1);
     }
-    segments[count - half] = stays;
-    segments[count++] = goes;
+    segments[segmentCount - half] = keptSegment;
+    segments[segmentCount++] = newSegment;
   }
 
   private void merge() {
-    byte[] from = segments[--count];
-    int place = count - Integer.highestOneBit(count);
-    byte[] to = own(segments[place]);
-    for (int i = 0; i < Segment.count(from); i++) {
-      to = moved(from, i, to);
+    byte[] from = segments[--segmentCount];
+    int segmentIndex = segmentCount - Integer.highestOneBit(segmentCount);
+    byte[] to = copyIfShared(segments[segmentIndex]);
+    for (int i = 0; i < PackedSegment.count(from); i++) {
+      to = copyRecord(from, i, to);
     }
-    segments[place] = to;
-    Arrays.fill(segments, count, count + 1, null);
-    if (count < segments.length / 2) {
-      segments = Arrays.copyOf(segments, count);
+    segments[segmentIndex] = to;
+    Arrays.fill(segments, segmentCount, segmentCount + 1, null);
+    if (segmentCount < segments.length / 2) {
+      segments = Arrays.copyOf(segments, segmentCount);
     }
   }
 
-  private static byte[] moved(byte[] from, int record, byte[] to) {
-    int at = Segment.at(from, record);
-    return Segment.add(to, Segment.hash(from, record), from, at, Segment.length(from, record));
+  private static byte[] copyRecord(byte[] from, int record, byte[] to) {
+    int offset = PackedSegment.recordOffset(from, record);
+    return PackedSegment.add(
+        to, PackedSegment.hash(from, record), from, offset, PackedSegment.length(from, record));
   }
 }

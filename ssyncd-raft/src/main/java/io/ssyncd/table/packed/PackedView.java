@@ -10,7 +10,7 @@ public final class PackedView {
   private final int size;
 
   /** The index of the first record of each segment. Computed lazily. */
-  private volatile int @Nullable [] before;
+  private volatile int @Nullable [] segmentStartIndexes;
 
   PackedView(byte[][] segments, int size) {
     this.segments = segments;
@@ -23,8 +23,8 @@ public final class PackedView {
   }
 
   /** Returns the number of record bytes in the fullest segment. */
-  int longestSegment() {
-    return Arrays.stream(segments).mapToInt(Segment::used).max().orElse(0);
+  int maxSegmentBytes() {
+    return Arrays.stream(segments).mapToInt(PackedSegment::usedBytes).max().orElse(0);
   }
 
   /** Returns a cursor that is positioned before the first record. */
@@ -35,10 +35,10 @@ public final class PackedView {
   /** Returns a cursor that is positioned at the given zero-based index in iteration order. */
   public Cursor cursor(int index) {
     Objects.checkIndex(index, size);
-    int[] starts = before;
+    int[] starts = segmentStartIndexes;
     if (starts == null) {
-      starts = starts();
-      before = starts;
+      starts = computeStartIndexes();
+      segmentStartIndexes = starts;
     }
     int low = 0;
     int high = starts.length - 1;
@@ -53,10 +53,10 @@ public final class PackedView {
     return new Cursor(low, index - starts[low]);
   }
 
-  private int[] starts() {
+  private int[] computeStartIndexes() {
     int[] starts = new int[segments.length];
     for (int i = 1; i < starts.length; i++) {
-      starts[i] = starts[i - 1] + Segment.count(segments[i - 1]);
+      starts[i] = starts[i - 1] + PackedSegment.count(segments[i - 1]);
     }
     return starts;
   }
@@ -74,7 +74,7 @@ public final class PackedView {
     /** Advances to the next record, and returns false if there is none. */
     public boolean next() {
       record++;
-      while (segment < segments.length && record == Segment.count(segments[segment])) {
+      while (segment < segments.length && record == PackedSegment.count(segments[segment])) {
         segment++;
         record = 0;
       }
@@ -87,13 +87,13 @@ public final class PackedView {
     }
 
     /** Returns the offset of the current record in {@link #bytes}. */
-    public int at() {
-      return Segment.at(segments[segment], record);
+    public int offset() {
+      return PackedSegment.recordOffset(segments[segment], record);
     }
 
     /** Returns the length of the current record in bytes. */
     public int length() {
-      return Segment.length(segments[segment], record);
+      return PackedSegment.length(segments[segment], record);
     }
   }
 }

@@ -14,7 +14,7 @@ final class SipHash implements PackedMap.Hash {
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
   /** The shared instance, whose key is chosen randomly once per process. */
-  static final SipHash OF_THIS_PROCESS = ofThisProcess();
+  static final SipHash RANDOMLY_KEYED = withRandomKey();
 
   private final long k0;
   private final long k1;
@@ -24,7 +24,7 @@ final class SipHash implements PackedMap.Hash {
     this.k1 = k1;
   }
 
-  private static SipHash ofThisProcess() {
+  private static SipHash withRandomKey() {
     SecureRandom random = new SecureRandom();
     return new SipHash(random.nextLong(), random.nextLong());
   }

@@ -39,9 +39,10 @@ class AckLedgerTest {
     return entries;
   }
 
-  private void appended(BareServer c, AppendResponse answer, long lastIndex) throws Exception {
+  private void assertAppendedAndSynced(
+      StandaloneRaftServer c, AppendResponse answer, long lastIndex) throws Exception {
     assertThat(answer.succeeded()).isTrue();
-    c.syncer.kept().get(5, TimeUnit.SECONDS);
+    c.syncer.whenSynced().get(5, TimeUnit.SECONDS);
     assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(lastIndex);
   }
 
@@ -54,14 +55,14 @@ class AckLedgerTest {
     }
   }
 
-  private BareServer open() throws Exception {
-    return new BareServer(directory, NEVER);
+  private StandaloneRaftServer open() throws Exception {
+    return new StandaloneRaftServer(directory, NEVER);
   }
 
   @Test
-  void trap8_aLogThatIsShorterThanAcknowledgedRefusesToStart() throws Exception {
-    try (BareServer c = open()) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
+  void refusesToStartWhenLogIsShorterThanAcknowledgedIndex() throws Exception {
+    try (StandaloneRaftServer c = open()) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
       assertThat(c.ledgers.acks().index()).isEqualTo(100);
       assertThat(c.ledgers.acks().term()).isEqualTo(2);
     }
@@ -75,10 +76,10 @@ class AckLedgerTest {
   }
 
   @Test
-  void aTornEndThatNobodyCountsOnIsCutOff() throws Exception {
+  void truncatesUnacknowledgedTornTail() throws Exception {
     long end;
-    try (BareServer c = open()) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
+    try (StandaloneRaftServer c = open()) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
       // Written, not synced: nothing was answered.
       assertThat(c.append("A", 2, 100, 2, entries(2, 10)).lastLogIndex()).isEqualTo(110);
       assertThat(c.ledgers.acks().index()).isEqualTo(100);
@@ -87,12 +88,12 @@ class AckLedgerTest {
     }
     long entryBytes = entryBytes();
     flip("ssyncd-1.log", 64 + 104 * entryBytes + 12);
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(104);
       // Entries behind the torn one are whole, and of the same size as those written over it.
-      appended(c, c.append("A", 2, 104, 2, entries(2, 1)), 105);
+      assertAppendedAndSynced(c, c.append("A", 2, 104, 2, entries(2, 1)), 105);
     }
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(105);
     }
   }
@@ -107,26 +108,26 @@ class AckLedgerTest {
 
   /** A shorter history over a longer one: the old one's end must not come back. */
   @Test
-  void entriesThatWereCutOffDoNotComeBack() throws Exception {
-    try (BareServer c = open()) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      appended(c, c.append("B", 3, 5, 2, entries(3, 1)), 6);
+  void truncatedEntriesDoNotReappearAfterRestart() throws Exception {
+    try (StandaloneRaftServer c = open()) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
+      assertAppendedAndSynced(c, c.append("B", 3, 5, 2, entries(3, 1)), 6);
     }
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(6);
       assertThat(c.context.getLogWriter().getLastEntry().entry().term()).isEqualTo(3);
     }
   }
 
   @Test
-  void theLedgerIsLoweredBeforeALeaderOfANewerTermCuts() throws Exception {
-    try (BareServer c = open()) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
+  void lowersAcknowledgedIndexBeforeTruncatingLog() throws Exception {
+    try (StandaloneRaftServer c = open()) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
       assertThat(c.ledgers.acks().index()).isEqualTo(10);
       c.append("B", 3, 5, 2, entries(3, 1));
       // Not synced yet, but cut already.
       assertThat(c.ledgers.acks().index()).isEqualTo(5);
-      c.syncer.kept().get(5, TimeUnit.SECONDS);
+      c.syncer.whenSynced().get(5, TimeUnit.SECONDS);
       assertThat(c.ledgers.acks().index()).isEqualTo(6);
       assertThat(c.ledgers.acks().term()).isEqualTo(3);
     }
@@ -136,48 +137,49 @@ class AckLedgerTest {
   /** A member that follows from a snapshot on begins its log there. */
   @Test
   void aLogMayBeginAfterASnapshot() throws Exception {
-    try (BareServer c = open()) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
+    try (StandaloneRaftServer c = open()) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
       Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(5_000, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
-      appended(c, c.append("A", 2, 5_000, 0, entries(2, 3)), 5_003);
+      assertAppendedAndSynced(c, c.append("A", 2, 5_000, 0, entries(2, 3)), 5_003);
       assertThat(c.ledgers.acks().index()).isEqualTo(5_003);
     }
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(5_003);
     }
   }
 
   /** Its files are deleted before the new one is on the disk. */
   @Test
-  void aMemberStartsWithItsSnapshotWhenThePowerGoesWhileItsLogIsBegunAnew() throws Exception {
-    try (BareServer c = open()) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      complete(c, 5_000);
+  void startsFromSnapshotAfterPowerLossDuringLogReset() throws Exception {
+    try (StandaloneRaftServer c = open()) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
+      writeEmptySnapshot(c, 5_000);
       assertThat(c.append("A", 2, 5_000, 0, entries(2, 3)).succeeded()).isTrue();
     }
     Path log = directory.resolve("ssyncd-1.log");
     Files.write(log, new byte[(int) Files.size(log)]);
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isZero();
       assertThat(c.context.getSnapshotStore().getCurrentSnapshot().index()).isEqualTo(5_000);
       // And leads nobody, nor helps anybody to lead, who lacks what it was sent.
-      Standing standing =
-          new Standing(
+      ElectionEligibility standing =
+          new ElectionEligibility(
               c.context,
-              new Configurations(c.config, c.context),
+              new ConfigurationTracker(c.config, c.context),
               new LostLogGuard(c.config),
               () -> false,
-              new CommitNews(c.context, c.context.getProtocol()::append),
-              new HeardTimes());
-      assertThat(standing.onServer(standing::mayStand).get(5, TimeUnit.SECONDS)).isFalse();
-      assertThat(standing.mayVote(new LastEntry(2, 4_999)).get(5, TimeUnit.SECONDS)).isFalse();
-      assertThat(standing.mayVote(new LastEntry(2, 5_000)).get(5, TimeUnit.SECONDS)).isTrue();
+              new CommitIndexNotifier(c.context, c.context.getProtocol()::append),
+              new LastContactTracker());
+      assertThat(standing.callOnRaftThread(standing::mayStandForElection).get(5, TimeUnit.SECONDS))
+          .isFalse();
+      assertThat(standing.mayVoteFor(new LastEntry(2, 4_999)).get(5, TimeUnit.SECONDS)).isFalse();
+      assertThat(standing.mayVoteFor(new LastEntry(2, 5_000)).get(5, TimeUnit.SECONDS)).isTrue();
     }
   }
 
-  private static void complete(BareServer c, long index) {
+  private static void writeEmptySnapshot(StandaloneRaftServer c, long index) {
     Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
     snapshot.openWriter().close();
     snapshot.complete();
@@ -188,13 +190,13 @@ class AckLedgerTest {
    * nothing, so that old entries follow it, of an older term, as the ones after it.
    */
   @Test
-  void entriesThatWereCutOffDoNotComeBackBehindNewOnesWhenThePowerGoes() throws Exception {
+  void truncatedEntriesDoNotReappearAfterPowerLoss() throws Exception {
     Path log = directory.resolve("ssyncd-1.log");
     AtomicReference<byte[]> synced = new AtomicReference<>(new byte[0]);
     byte[] written;
-    try (BareServer c =
-        new BareServer(directory, NEVER, () -> synced.set(Files.readAllBytes(log)))) {
-      appended(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
+    try (StandaloneRaftServer c =
+        new StandaloneRaftServer(directory, NEVER, () -> synced.set(Files.readAllBytes(log)))) {
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
       assertThat(c.append("B", 3, 5, 2, entries(3, 1)).succeeded()).isTrue();
       written = Files.readAllBytes(log);
     }
@@ -202,69 +204,70 @@ class AckLedgerTest {
     byte[] left = synced.get();
     System.arraycopy(written, 0, left, 0, 64 + 6 * entryBytes);
     Files.write(log, left);
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(6);
     }
   }
 
   /** A snapshot has replaced files, and the disk has dropped the second one only. */
   @Test
-  void aFileThatWasDroppedMayComeBack() throws Exception {
+  void deletesCompactedSegmentThatReappears() throws Exception {
     Path first = directory.resolve("ssyncd-1.log");
     byte[] content;
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       for (int round = 0; round < 80; round++) {
         long before = round * 2_000L;
         c.append("A", 2, before, before == 0 ? 0 : 2, entries(2, 2_000));
       }
-      appended(c, c.append("A", 2, 160_000, 2, entries(2, 1)), 160_001);
+      assertAppendedAndSynced(c, c.append("A", 2, 160_000, 2, entries(2, 1)), 160_001);
       assertThat(directory.resolve("ssyncd-3.log")).exists();
       content = Files.readAllBytes(first);
-      complete(c, 160_001);
+      writeEmptySnapshot(c, 160_001);
       new ServerThread(c.context)
-          .run(() -> c.context.getLog().compact(160_001), Duration.ofSeconds(10));
+          .runAndWait(() -> c.context.getLog().compact(160_001), Duration.ofSeconds(10));
       assertThat(first).doesNotExist();
       assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();
     }
     Files.write(first, content);
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(first).doesNotExist();
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(160_001);
     }
   }
 
   @Test
-  void whatIsCommittedIsNotDroppedWhenALeaderSendsItsWholeLog() throws Exception {
-    try (BareServer c = open()) {
+  void keepsCommittedEntriesWhenLeaderResendsItsLog() throws Exception {
+    try (StandaloneRaftServer c = open()) {
       String file = "ssyncd-1.log";
-      appended(c, c.append("A", 2, 0, 0, entries(2, 5)), 5);
+      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 5)), 5);
       Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(5, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
       // The log begins at 6 on both.
-      appended(c, c.append("A", 2, 5, 0, entries(2, 10)), 15);
-      appended(c, c.append("A", 2, 15, 2, entries(2, 1), 12), 16);
-      appended(c, c.append("B", 3, 7, 0, entries(2, 1)), 16);
+      assertAppendedAndSynced(c, c.append("A", 2, 5, 0, entries(2, 10)), 15);
+      assertAppendedAndSynced(c, c.append("A", 2, 15, 2, entries(2, 1), 12), 16);
+      assertAppendedAndSynced(c, c.append("B", 3, 7, 0, entries(2, 1)), 16);
       assertThat(c.ledgers.acks().index()).isEqualTo(16);
       assertThat(directory.resolve(file)).exists();
     }
   }
 
   @Test
-  void filesAreFilledOneAfterTheOther() throws Exception {
+  void rollsOverToNewSegmentAndDeletesItOnTruncation() throws Exception {
     int perRound = 2_000;
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       for (int round = 0; round < 30; round++) {
         long before = (long) round * perRound;
         c.append("A", 2, before, before == 0 ? 0 : 2, entries(2, perRound));
       }
-      appended(c, c.append("A", 2, 30L * perRound, 2, entries(2, 1)), 30L * perRound + 1);
+      assertAppendedAndSynced(
+          c, c.append("A", 2, 30L * perRound, 2, entries(2, 1)), 30L * perRound + 1);
       assertThat(directory.resolve("ssyncd-2.log")).exists();
       // Cuts away the newest file.
-      appended(c, c.append("B", 3, 100, 2, entries(3, 1)), 101);
+      assertAppendedAndSynced(c, c.append("B", 3, 100, 2, entries(3, 1)), 101);
       assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();
     }
-    try (BareServer c = open()) {
+    try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(101);
     }
   }

@@ -24,8 +24,8 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.net.Identity;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportIdentity;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -55,7 +55,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class AtomixGuardsTest {
   @TempDir Path directory;
 
-  private final Network network = new Network();
+  private final FaultyNetwork network = new FaultyNetwork();
 
   private LogCluster cluster(int members) throws IOException {
     return new LogCluster(
@@ -67,7 +67,7 @@ class AtomixGuardsTest {
 
   /** A network client finds out by time-outs of 5 s that the member it asks hangs. */
   @Test
-  void trap4_aLeaderThatHangsIsNotWaitedFor() throws Exception {
+  void proposalFailsOverFromUnresponsiveLeader() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       Node survivor = cluster.followers().get(0);
@@ -77,13 +77,13 @@ class AtomixGuardsTest {
       assertThat(survivor.propose("after").outcome()).isEqualTo(Outcome.APPLIED);
       // Acknowledged by the new leader, which may be ahead of this member.
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .untilAsserted(
               () -> assertThat(survivor.machine().entries()).containsExactly("before", "after"));
     }
   }
 
-  private static final class Fragile extends RecordingMachine {
+  private static final class FailingStateMachine extends RecordingMachine {
     volatile boolean breaksOnWrite;
     volatile boolean breaksOnRead;
     volatile String breaksOn = "nothing";
@@ -118,27 +118,25 @@ class AtomixGuardsTest {
    * Atomix keeps the part that was written, drops the log before it, and sends it to the others.
    */
   @Test
-  void trap5_aSnapshotThatFailsHaltsTheMemberAndNothingIsLost() throws Exception {
+  void snapshotWriteFailureHaltsMemberWithoutDataLoss() throws Exception {
     try (LogCluster cluster = cluster(3)) {
-      Fragile machine = new Fragile();
+      FailingStateMachine machine = new FailingStateMachine();
       Node broken = cluster.start("m1", machine);
       cluster.start("m2");
       cluster.start("m3");
       for (int i = 0; i < 30; i++) {
         cluster.leader().propose("entry " + i);
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       machine.breaksOnWrite = true;
       var unused = broken.log().snapshot();
-      await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> broken.listener().haltReason() != null);
       assertThat(broken.listener().haltReason()).contains("snapshot").contains("a bug");
-      await()
-          .atMost(LogCluster.PATIENCE)
-          .until(() -> broken.log().status().role() == Role.INACTIVE);
+      await().atMost(LogCluster.TIMEOUT).until(() -> broken.log().status().role() == Role.INACTIVE);
       cluster.kill("m1");
       cluster.leader().propose("entry 30");
       cluster.start("m1");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.node("m1").machine().size()).isEqualTo(31);
       assertThat(cluster.node("m2").machine().size()).isEqualTo(31);
     }
@@ -146,16 +144,16 @@ class AtomixGuardsTest {
 
   /** Atomix logs the exception and goes on with whatever the table holds. */
   @Test
-  void trap5_aSnapshotThatCannotBeReadHaltsTheMember() throws Exception {
+  void unreadableSnapshotHaltsMember() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       cluster.leader().propose("one");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       cluster.node("m1").log().snapshot().get(20, TimeUnit.SECONDS);
       cluster.kill("m1");
-      Fragile machine = new Fragile();
+      FailingStateMachine machine = new FailingStateMachine();
       machine.breaksOnRead = true;
       Node broken = cluster.start("m1", machine);
-      await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> broken.listener().haltReason() != null);
       assertThat(broken.listener().haltReason())
           .contains("cannot read the snapshot")
           .contains("a bug");
@@ -167,9 +165,9 @@ class AtomixGuardsTest {
 
   /** Atomix answers the proposer with an error and counts the entry as applied. */
   @Test
-  void trap5_anEntryThatCannotBeAppliedHaltsTheMember() throws Exception {
+  void applyFailureHaltsMember() throws Exception {
     try (LogCluster cluster = cluster(3)) {
-      Fragile machine = new Fragile();
+      FailingStateMachine machine = new FailingStateMachine();
       machine.breaksOn = "poison";
       Node broken = cluster.start("m1", machine);
       cluster.start("m2");
@@ -179,7 +177,7 @@ class AtomixGuardsTest {
       cluster.node("m2").propose("one");
       cluster.node("m2").propose("poison");
       cluster.node("m2").propose("two");
-      await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> broken.listener().haltReason() != null);
       assertThat(broken.listener().haltReason()).contains("cannot apply");
       assertThat(machine.entries()).containsExactly("one");
       assertThat(cluster.node("m2").machine().entries()).containsExactly("one", "poison", "two");
@@ -187,7 +185,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void trap13_theStorageTakesNoLargerEntryThanWeAllow() throws Exception {
+  void replicatesLargestAllowedEntryAndRejectsLargerOne() throws Exception {
     assertThat(LogFiles.MAX_ENTRY_BYTES).isLessThanOrEqualTo(160 * 1024);
     try (LogCluster cluster = cluster(3).startAll()) {
       AtomixLog log = (AtomixLog) cluster.followers().get(0).log();
@@ -199,12 +197,12 @@ class AtomixGuardsTest {
       assertThatIllegalArgumentException()
           .isThrownBy(() -> log.propose(new byte[largest.length + 1]));
       assertThat(log.counters()).containsEntry("log_too_large", 1L);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 
   @Test
-  void trap14_garbageOnThePortIsSurvived() throws Exception {
+  void survivesGarbageOnRaftPort() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       LogConfig.MemberAddress target = cluster.config("m1").self();
       InetAddress from = InetAddress.getByName(cluster.config("m2").self().host());
@@ -230,13 +228,13 @@ class AtomixGuardsTest {
         socket.close();
       }
       cluster.leader().propose("after");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 
   /** With Atomix' start() such a member never finishes starting. */
   @Test
-  void trap14_aMemberOfAnotherClusterStartsAloneAndDisturbsNobody() throws Exception {
+  void memberOfAnotherClusterStartsWithoutDisruptingThisOne() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       cluster.start("m1");
       cluster.start("m2");
@@ -258,12 +256,12 @@ class AtomixGuardsTest {
       }
       // The same member of the right cluster is welcome.
       cluster.start("m3");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 
   @Test
-  void aPortThatIsTakenIsNamed() throws Exception {
+  void startErrorNamesAddressInUse() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       LogConfig.MemberAddress address = cluster.config("m1").self();
       try (ServerSocket taken =
@@ -278,7 +276,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void aDirectoryThatIsAFileIsNamed() throws Exception {
+  void startErrorNamesDataDirectoryThatIsAFile() throws Exception {
     try (LogCluster cluster = cluster(1)) {
       Files.writeString(directory.resolve("m1"), "not a directory");
       assertThatExceptionOfType(LogRefusedException.class)
@@ -301,7 +299,7 @@ class AtomixGuardsTest {
 
   @Tag("long")
   @Test
-  void aSessionThatExpiredDuringAPartitionIsReplaced() throws Exception {
+  void replacesClientSessionThatExpiredDuringPartition() throws Exception {
     AtomixTuning hasty =
         new AtomixTuning(
             AtomixTuning.MIN_SEGMENT_BYTES,
@@ -326,38 +324,38 @@ class AtomixGuardsTest {
       // The others go on meanwhile, and their log's time expires the session.
       cluster.leader().propose("meanwhile");
       network.heal();
-      await().atMost(LogCluster.PATIENCE).until(() -> cut.log().status().quorum());
+      await().atMost(LogCluster.TIMEOUT).until(() -> cut.log().status().quorum());
       assertThat(cut.propose("after").outcome()).isEqualTo(Outcome.APPLIED);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cut.machine().entries()).containsExactly("before", "meanwhile", "after");
     }
   }
 
   @Test
-  void aLeaderThatIsCutOffShowsItAndItsProposalsComeToNothing() throws Exception {
+  void isolatedLeaderReportsNoQuorumAndConvergesAfterHealing() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       old.propose("before");
       network.isolate(old.name(), cluster.names());
-      var doubtful = old.proposal("of the old leader");
+      var doubtful = old.proposeAsync("of the old leader");
       await().atMost(Duration.ofSeconds(5)).until(() -> !old.log().status().quorum());
       Node next =
           await()
-              .atMost(LogCluster.PATIENCE)
+              .atMost(LogCluster.TIMEOUT)
               .until(
                   () ->
                       cluster.all().stream()
-                          .filter(node -> !node.equals(old) && node.leads())
+                          .filter(node -> !node.equals(old) && node.isLeader())
                           .findFirst()
                           .orElse(null),
                   found -> found != null);
       next.propose("of the new one");
       network.heal();
-      await().atMost(LogCluster.PATIENCE).until(() -> old.log().status().quorum());
+      await().atMost(LogCluster.TIMEOUT).until(() -> old.log().status().quorum());
       assertThat(next.log().status().leader()).isEqualTo(old.log().status().leader());
       cluster.leader().propose("after");
-      await().atMost(LogCluster.PATIENCE).until(doubtful::isDone);
-      cluster.awaitEqual();
+      await().atMost(LogCluster.TIMEOUT).until(doubtful::isDone);
+      cluster.awaitConvergence();
       // Whether it was committed late or not, it is at one place on all and was said truly.
       List<String> entries = next.machine().entries();
       assertThat(entries).contains("before", "of the new one", "after");
@@ -367,38 +365,42 @@ class AtomixGuardsTest {
     }
   }
 
-  /** They would wait for a leader for ever: see {@link Liveness}. */
+  /** They would wait for a leader for ever: see {@link LivenessWatchdog}. */
   @Tag("long")
   @Test
-  void membersThatMayNotStandBeforeTheyApplyStandAllTheSame() throws Exception {
+  void electsLeaderEvenIfAllMembersHaveUnappliedEntries() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       for (int i = 0; i < 20; i++) {
         cluster.leader().propose("entry " + i);
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
-      Transport ghost = transport(cluster.config("m1"), "m1");
-      ghost.start();
+      Transport fakeLeader = transport(cluster.config("m1"), "m1");
+      fakeLeader.start();
       try {
         cluster.start("m2");
         cluster.start("m3");
         for (String member : List.of("m2", "m3")) {
           await()
-              .atMost(LogCluster.PATIENCE)
+              .atMost(LogCluster.TIMEOUT)
               .ignoreExceptions()
-              .until(() -> ghostAppend(ghost, member).status() == RaftResponse.Status.OK);
+              .until(
+                  () ->
+                      sendAppendFromFakeLeader(fakeLeader, member).status()
+                          == RaftResponse.Status.OK);
         }
       } finally {
-        ghost.stop(Duration.ofSeconds(1));
+        fakeLeader.stop(Duration.ofSeconds(1));
       }
       assertThat(cluster.leader().propose("after").outcome()).isEqualTo(Outcome.APPLIED);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.leader().machine().size()).isEqualTo(21);
     }
   }
 
   /** A leader of a high term that says: index 20 is committed, and dies. */
-  private static AppendResponse ghostAppend(Transport ghost, String member) throws Exception {
+  private static AppendResponse sendAppendFromFakeLeader(Transport fakeLeader, String member)
+      throws Exception {
     AppendRequest request =
         AppendRequest.builder()
             .withTerm(1000)
@@ -409,8 +411,8 @@ class AtomixGuardsTest {
             .withCommitIndex(20)
             .build();
     byte[] answer =
-        ghost
-            .ask(
+        fakeLeader
+            .sendRequest(
                 member,
                 "ssyncd-append",
                 WireFormat.serializer().encode(request),
@@ -420,7 +422,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void whoIsNotConfiguredCannotJoin() throws Exception {
+  void unconfiguredMemberCannotJoin() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       Transport accomplice = transport(cluster.config("m1"), "m1");
       accomplice.start();
@@ -437,7 +439,7 @@ class AtomixGuardsTest {
         for (String member : List.of("m2", "m3")) {
           byte[] answer =
               accomplice
-                  .ask(
+                  .sendRequest(
                       member,
                       "ssyncd-join",
                       WireFormat.serializer().encode(request),
@@ -454,11 +456,13 @@ class AtomixGuardsTest {
   }
 
   private static Transport transport(LogConfig config, String self) {
-    Map<String, Identity.Endpoint> members = new HashMap<>();
+    Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
     config
         .members()
         .forEach(
-            (name, where) -> members.put(name, new Identity.Endpoint(where.host(), where.port())));
-    return new Transport(new Identity(config.cluster(), self, members), (from, to) -> true);
+            (name, where) ->
+                members.put(name, new TransportIdentity.Endpoint(where.host(), where.port())));
+    return new Transport(
+        new TransportIdentity(config.cluster(), self, members), (from, to) -> true);
   }
 }

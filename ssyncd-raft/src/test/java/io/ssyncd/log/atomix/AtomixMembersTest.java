@@ -15,8 +15,8 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.MembersContract;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.atomix.net.Identity;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportIdentity;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -37,7 +37,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class AtomixMembersTest extends MembersContract {
   @TempDir Path own;
 
-  private final Network network = new Network();
+  private final FaultyNetwork network = new FaultyNetwork();
 
   @Override
   protected ReplicatedLog create(LogConfig config) {
@@ -55,13 +55,13 @@ class AtomixMembersTest extends MembersContract {
    */
   @Tag("long")
   @Test
-  void aMemberThatLostItsDirectoryElectsNobodyWhoLacksWhatItHad() throws Exception {
+  void wipedMemberDoesNotVoteForCandidateMissingCommittedEntries() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
       Node leader = cluster.leader();
       String behind = cluster.followers().get(0).name();
       String forgetful = cluster.followers().get(1).name();
       leader.propose("one");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       network.isolate(behind, cluster.names());
       leader.propose("two");
       cluster.kill(leader.name());
@@ -69,50 +69,50 @@ class AtomixMembersTest extends MembersContract {
       cluster.wipe(forgetful);
       network.heal();
       Node back = cluster.start(forgetful);
-      await().atMost(LogCluster.PATIENCE).until(() -> back.log().outside() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> back.log().outside() != null);
       assertThat(back.log().outside()).contains("lost its Raft log").contains(leader.name());
       assertThatThrownBy(() -> cluster.node(behind).propose("three"))
           .as("no leader without the only one that holds the second entry")
           .hasCauseInstanceOf(LogUnavailableException.class);
-      assertThat(cluster.all()).noneMatch(Node::leads);
+      assertThat(cluster.all()).noneMatch(Node::isLeader);
 
       cluster.start(leader.name());
       cluster.leader().propose("four");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(back.machine().entries()).startsWith("one", "two").endsWith("four");
     }
   }
 
   @Test
-  void oneOfTwoThatLostItsDirectoryIsFilledByTheOther() throws Exception {
+  void wipedMemberOfTwoMemberClusterCatchesUp() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 2, this::create, this::kill).startAll()) {
       cluster.leader().propose("one");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       String forgetful = cluster.followers().get(0).name();
       cluster.kill(forgetful);
       cluster.wipe(forgetful);
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(() -> cluster.all().stream().noneMatch(node -> node.log().status().quorum()));
       Node back = cluster.start(forgetful);
       cluster.leader().propose("two");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(back.machine().entries()).containsExactly("one", "two");
     }
   }
 
   /** Whoever has the cluster's name only is not heard, from wherever it comes. */
   @Test
-  void trap6_aStrangerWithTheClustersNameBecomesNoVoter() throws Exception {
+  void knowingClusterNameDoesNotMakeOutsiderAVoter() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
-      LogConfig stranger = cluster.newcomer("mallory", "m1", "m2", "m3");
+      LogConfig stranger = cluster.newMemberConfig("mallory", "m1", "m2", "m3");
       AtomixLog log = new AtomixLog(stranger, AtomixLogTest.SMALL, network, null);
       log.start(new io.ssyncd.log.RecordingMachine(), new io.ssyncd.log.RecordingListener());
       try {
-        await().atMost(LogCluster.PATIENCE).until(() -> log.outside() != null);
+        await().atMost(LogCluster.TIMEOUT).until(() -> log.outside() != null);
         assertThat(log.outside()).contains("ssyncdctl member add mallory");
         await()
-            .atMost(LogCluster.PATIENCE)
+            .atMost(LogCluster.TIMEOUT)
             .until(
                 () -> ((AtomixLog) cluster.node("m1").log()).counters().get("net_strangers") > 2);
         for (Node node : cluster.all()) {
@@ -129,13 +129,13 @@ class AtomixMembersTest extends MembersContract {
 
   @Tag("long")
   @Test
-  void aRestartBetweenALogsChangeAndItsCommitCountsByTheNewMembers() throws Exception {
+  void quorumAfterRestartUsesLatestMembership() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
-      LogConfig newcomer = cluster.newcomer("m4", "m1");
+      LogConfig newcomer = cluster.newMemberConfig("m4", "m1");
       cluster.leader().log().addMember("m4", newcomer.self()).get();
       cluster.start(newcomer);
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   cluster.all().stream()
@@ -160,12 +160,12 @@ class AtomixMembersTest extends MembersContract {
 
   /** A leader tells of a change and dies before it is in another log: the next one knows better. */
   @Test
-  void aChangeThatTheNewLeaderDoesNotHaveIsTakenBack() throws Exception {
+  void rollsBackMembershipChangeUnknownToNewLeader() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
       cluster.leader().propose("one");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
-      Transport ghost = ghost(cluster.config("m1"));
+      Transport ghost = fakeLeaderTransport(cluster.config("m1"));
       ghost.start();
       Node second;
       try {
@@ -184,12 +184,12 @@ class AtomixMembersTest extends MembersContract {
                             member("m3", RaftMember.Type.PROMOTABLE))))
                 .build();
         await()
-            .atMost(LogCluster.PATIENCE)
+            .atMost(LogCluster.TIMEOUT)
             .ignoreExceptions()
             .until(
                 () ->
                     ghost
-                            .ask(
+                            .sendRequest(
                                 "m2",
                                 "ssyncd-configure",
                                 WireFormat.serializer().encode(change),
@@ -197,12 +197,12 @@ class AtomixMembersTest extends MembersContract {
                             .get(2, TimeUnit.SECONDS)
                             .length
                         > 0);
-        await().atMost(LogCluster.PATIENCE).until(() -> voters(second).size() == 2);
+        await().atMost(LogCluster.TIMEOUT).until(() -> voters(second).size() == 2);
       } finally {
         ghost.stop(Duration.ofSeconds(1));
       }
       cluster.start("m3");
-      await().atMost(LogCluster.PATIENCE).until(() -> voters(second).size() == 3);
+      await().atMost(LogCluster.TIMEOUT).until(() -> voters(second).size() == 3);
       assertThat(cluster.leader().name()).isEqualTo("m3");
       second.propose("two");
     }
@@ -216,13 +216,14 @@ class AtomixMembersTest extends MembersContract {
     return new DefaultRaftMember(MemberId.from(name), type, Instant.now());
   }
 
-  private static Transport ghost(LogConfig config) {
-    Map<String, Identity.Endpoint> members = new HashMap<>();
+  private static Transport fakeLeaderTransport(LogConfig config) {
+    Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
     config
         .members()
         .forEach(
-            (name, where) -> members.put(name, new Identity.Endpoint(where.host(), where.port())));
+            (name, where) ->
+                members.put(name, new TransportIdentity.Endpoint(where.host(), where.port())));
     return new Transport(
-        new Identity(config.cluster(), config.member(), members), (from, to) -> true);
+        new TransportIdentity(config.cluster(), config.member(), members), (from, to) -> true);
   }
 }

@@ -33,18 +33,18 @@ class ClockSamplesTest {
   }
 
   @Test
-  void nothingIsKnownWithoutASample() {
+  void offsetIsUnknownWithoutSamples() {
     assertThat(samples.offset(WALL)).isNull();
   }
 
   @Test
-  void waysOfEqualLengthGiveTheTruth() {
+  void symmetricLatencyGivesExactOffset() {
     sample(0, 300, 300);
     assertThat(samples.offset(WALL)).isEqualTo(new ClockOffset(micros(1000), micros(300)));
   }
 
   @Test
-  void theShortestWayIsBelieved() {
+  void usesSampleWithShortestRoundTrip() {
     sample(0, 5000, 100);
     sample(10_000, 110, 100);
     sample(20_000, 100, 9000);
@@ -61,14 +61,14 @@ class ClockSamplesTest {
   }
 
   @Test
-  void aClockThatWasSetMeanwhileIsNoSample() {
+  void discardsSampleWithNegativeRoundTrip() {
     samples.add(10_000, WALL, WALL, 5000);
     assertThat(samples.offset(WALL)).isNull();
   }
 
   /** The estimate kept showing the old offset for as long as the best of the old samples lived. */
   @Test
-  void aClockThatWasSetIsBelievedAtTheNextSample() {
+  void detectsRemoteClockStepAtNextSample() {
     for (int i = 0; i < ClockSamples.WINDOW; i++) {
       sample(i * 1000L, 10, 10);
     }
@@ -79,21 +79,21 @@ class ClockSamplesTest {
   }
 
   @Test
-  void aLongWayIsNoSetClock() {
+  void highLatencyIsNotMistakenForClockStep() {
     sample(0, 10, 10);
     sample(1000, 400_000, 10);
     assertThat(ahead()).isEqualTo(micros(1000));
   }
 
   @Test
-  void ourOwnClockThatWasSetNeedsNoSample() {
+  void localClockStepChangesOffsetWithoutNewSample() {
     sample(0, 10, 10);
     assertThat(Objects.requireNonNull(samples.offset(WALL + 60_000_000)).ahead())
         .isEqualTo(micros(1000 - 60_000_000));
   }
 
   @Test
-  void theErrorIsNeverLessThanHowFarOffItIs() {
+  void errorBoundAlwaysCoversActualDeviation() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     for (int i = 0; i < 10_000; i++) {

@@ -32,57 +32,61 @@ class CommitCheckTest {
   }
 
   /** So many appends more were sent: each one after the answer to the one before. */
-  private static void awaitAppends(BareServer server, int more) {
-    int before = server.sent("append");
-    await().atMost(LogCluster.PATIENCE).until(() -> server.sent("append") >= before + more);
+  private static void awaitAppends(StandaloneRaftServer server, int more) {
+    int before = server.sentCount("append");
+    await().atMost(LogCluster.TIMEOUT).until(() -> server.sentCount("append") >= before + more);
   }
 
   /** It is elected, and nobody answers in time what it sends first. */
-  private static void lead(BareServer c, long term) throws Exception {
-    c.answer(
+  private static void lead(StandaloneRaftServer c, long term) throws Exception {
+    c.stubResponse(
         "vote",
         VoteResponse.builder()
             .withStatus(RaftResponse.Status.OK)
             .withTerm(term)
             .withVoted(true)
             .build());
-    c.answer("configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
-    c.answer("append", new TimeoutException("the answer is late"));
-    new ServerThread(c.context).run(() -> c.context.transition(RaftServer.Role.CANDIDATE), SOON);
+    c.stubResponse(
+        "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
+    c.stubResponse("append", new TimeoutException("the answer is late"));
+    new ServerThread(c.context)
+        .runAndWait(() -> c.context.transition(RaftServer.Role.CANDIDATE), SOON);
     awaitAppends(c, 2);
     assertThat(c.context.getTerm()).isEqualTo(term);
   }
 
-  private static void check(BareServer c) throws Exception {
-    CommitCheck check = new CommitCheck(c.context, new HeardTimes(), new LeaderAppends(c.context));
-    new ServerThread(c.context).run(check::tick, SOON);
+  private static void check(StandaloneRaftServer c) throws Exception {
+    CommitCheck check =
+        new CommitCheck(c.context, new LastContactTracker(), new LeaderAppenderAccess(c.context));
+    new ServerThread(c.context).runAndWait(check::tick, SOON);
   }
 
   /** Both others hold all, and say so whenever they are asked. */
-  private static void awaitCommitted(BareServer c, long term, long last) throws Exception {
-    c.answer("append", holding(term, last));
+  private static void awaitCommitted(StandaloneRaftServer c, long term, long last)
+      throws Exception {
+    c.stubResponse("append", holding(term, last));
     awaitAppends(c, 6);
     // If this fails, Atomix does it by itself, and the guard is not needed any more.
     assertThat(c.context.getCommitIndex()).isZero();
     check(c);
     assertThat(c.context.getCommitIndex()).isEqualTo(last);
-    await().atMost(LogCluster.PATIENCE).until(() -> c.context.getLastApplied() == last);
+    await().atMost(LogCluster.TIMEOUT).until(() -> c.context.getLastApplied() == last);
   }
 
   @Test
-  void trap15_theFirstEntryOfATermIsCommittedThoughTheAnswersToItCameTooLate() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void commitsFirstEntryOfTermDespiteLateResponses() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       lead(c, 1);
       awaitCommitted(c, 1, 1);
     }
   }
 
   @Test
-  void trap15_soIsWhatAnEarlierLeaderLeftUncommittedBeforeARestart() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void commitsEarlierTermEntriesAfterRestartDespiteLateResponses() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       assertThat(c.append("A", 1, 0, 0, c.proposals(1, 5)).succeeded()).isTrue();
     }
-    try (BareServer c = new BareServer(directory, NEVER)) {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       lead(c, 2);
       awaitCommitted(c, 2, 6);
       assertThat(c.machine.size()).isEqualTo(4);
@@ -90,8 +94,8 @@ class CommitCheckTest {
   }
 
   @Test
-  void whatAMajorityLacksIsNotCommitted() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void doesNotCommitEntryWithoutQuorum() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       lead(c, 1);
       check(c);
       assertThat(c.context.getCommitIndex()).isZero();

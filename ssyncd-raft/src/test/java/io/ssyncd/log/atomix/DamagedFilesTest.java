@@ -9,7 +9,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
-import io.ssyncd.session.Drawn;
+import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
@@ -107,14 +107,14 @@ class DamagedFilesTest {
   }
 
   /** True if it refused. */
-  private boolean startsOrSays(Path where, String file) throws Exception {
+  private boolean isStartRefused(Path where, String file) throws Exception {
     RecordingMachine machine = new RecordingMachine();
     RecordingListener listener = new RecordingListener();
     AtomixLog log = new AtomixLog(at(config, where), AtomixLogTest.SMALL);
     try {
       log.start(machine, listener);
       Awaitility.await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(() -> machine.size() == ENTRIES || listener.haltReason() != null);
       assertThat(listener.haltReason()).isNull();
       return false;
@@ -132,8 +132,8 @@ class DamagedFilesTest {
   }
 
   @Test
-  void trap8_aMemberStartsWithEverythingOrSaysWhichFileIsDamaged() throws Exception {
-    long seed = Drawn.seedOfThisRun();
+  void startsWithAllEntriesOrReportsDamagedFile() throws Exception {
+    long seed = RandomRecords.seedOfThisRun();
     Random random = new Random(seed);
     List<Damage> whole =
         List.of(
@@ -150,7 +150,7 @@ class DamagedFilesTest {
         Path where = copy(number++);
         Path target = where.resolve(file);
         Files.write(target, damage.to(Files.readAllBytes(target), random));
-        boolean refused = startsOrSays(where, file);
+        boolean refused = isStartRefused(where, file);
         // A cut may take away nothing but unused bytes.
         assertThat(refused || damage == whole.get(1) || !file.matches("votes|.*meta"))
             .as("seed %d, %s, damage %d", seed, file, whole.indexOf(damage))
@@ -161,8 +161,8 @@ class DamagedFilesTest {
 
   @Tag("long")
   @Test
-  void trap8_aFlippedBitIsFoundOrHarmless() throws Exception {
-    long seed = Drawn.seedOfThisRun();
+  void flippedBitIsDetectedOrHarmless() throws Exception {
+    long seed = RandomRecords.seedOfThisRun();
     Random random = new Random(seed);
     int number = 0;
     for (String file : names(pristine)) {
@@ -173,13 +173,13 @@ class DamagedFilesTest {
         Path where = copy(number++);
         Path target = where.resolve(file);
         Files.write(target, flip(Files.readAllBytes(target), random, within));
-        boolean unused = startsOrSays(where, file);
+        boolean unused = isStartRefused(where, file);
       }
     }
   }
 
   @Test
-  void aFileThatIsGoneIsMissed() throws Exception {
+  void refusesToStartWhenRequiredFileIsMissing() throws Exception {
     int number = 0;
     for (String file : names(pristine)) {
       // The ledgers know what .meta said, the log and its snapshot who the members are.
@@ -188,57 +188,57 @@ class DamagedFilesTest {
       }
       Path where = copy(number++);
       Files.delete(where.resolve(file));
-      assertThat(startsOrSays(where, file.endsWith("t") ? "" : file)).as(file).isTrue();
+      assertThat(isStartRefused(where, file.endsWith("t") ? "" : file)).as(file).isTrue();
     }
   }
 
   /** Any bit of a name, an address, a type: none of them shows in the shape of the file. */
   @Test
-  void whoTheMembersAreIsBehindAChecksum() throws Exception {
+  void repairsCorruptMembershipFileFromChecksummedCopy() throws Exception {
     byte[] right = Files.readAllBytes(pristine.resolve("ssyncd.conf"));
     int used = 5 + ByteBuffer.wrap(right).getInt(1);
-    Random random = new Random(Drawn.seedOfThisRun());
+    Random random = new Random(RandomRecords.seedOfThisRun());
     for (int number = 0; number < 8; number++) {
       Path where = copy(number);
       byte[] wrong = flip(right, random, used);
       Files.write(where.resolve("ssyncd.conf"), wrong);
-      ConfigurationFile.check(where);
+      ConfigurationFile.verifyAndRepair(where);
       assertThat(Arrays.copyOf(Files.readAllBytes(where.resolve("ssyncd.conf")), used))
           .isEqualTo(Arrays.copyOf(right, used));
     }
   }
 
   @Test
-  void aDirectoryOfAnEarlierReleaseGetsItsCopyOfWhoTheMembersAre() throws Exception {
+  void createsMembershipCopyInDirectoryOfEarlierRelease() throws Exception {
     Path where = copy(0);
     byte[] copy = Files.readAllBytes(where.resolve("configuration"));
     Files.delete(where.resolve("configuration"));
-    assertThat(startsOrSays(where, "configuration")).isFalse();
+    assertThat(isStartRefused(where, "configuration")).isFalse();
     assertThat(where.resolve("configuration")).hasBinaryContent(copy);
   }
 
   /** It was an exception that said neither what to do nor that the start was refused. */
   @Test
-  void aCopyOfWhoTheMembersAreThatCannotBeWrittenIsNamed() throws Exception {
+  void reportsUnwritableMembershipCopy() throws Exception {
     Path where = copy(0);
     Files.delete(where.resolve("configuration"));
     Files.createDirectory(where.resolve("configuration.new"));
     assertThatExceptionOfType(LogRefusedException.class)
-        .isThrownBy(() -> ConfigurationFile.check(where))
+        .isThrownBy(() -> ConfigurationFile.verifyAndRepair(where))
         .withMessageContaining(where.resolve("configuration") + " cannot be written");
   }
 
   @Test
-  void whoTheMembersAreIsNotGuessedWhenBothFilesAreDamaged() throws Exception {
+  void refusesToStartWhenBothMembershipFilesAreDamaged() throws Exception {
     Path where = copy(0);
     Files.write(where.resolve("configuration"), new byte[9]);
     Files.write(where.resolve("ssyncd.conf"), new byte[9]);
-    assertThat(startsOrSays(where, "ssyncd.conf")).isTrue();
+    assertThat(isStartRefused(where, "ssyncd.conf")).isTrue();
   }
 
   /** The log still begins where it began: what the snapshot held is there as well. */
   @Test
-  void aDamagedSnapshotIsDoneWithoutWhileTheLogHoldsWhatItHeld() throws Exception {
+  void ignoresDamagedSnapshotIfLogHasAllEntries() throws Exception {
     Path where = directory.resolve("short");
     try (AtomixLog log = new AtomixLog(at(config, where), AtomixLogTest.SMALL)) {
       log.start(new RecordingMachine(), new RecordingListener());
@@ -254,7 +254,7 @@ class DamagedFilesTest {
     byte[] content = Files.readAllBytes(snapshot);
     content[300] ^= 1;
     Files.write(snapshot, content);
-    assertThat(startsOrSays(where, snapshots.get(0))).isFalse();
+    assertThat(isStartRefused(where, snapshots.get(0))).isFalse();
     if (Files.exists(snapshot)) { // the member has taken another of that index by now
       assertThat(Files.readAllBytes(snapshot)).isNotEqualTo(content);
     } else {
@@ -264,15 +264,15 @@ class DamagedFilesTest {
 
   /** A file that was made when the power went, and nothing in it. */
   @Test
-  void aNewFileWithNothingInItIsDropped() throws Exception {
+  void deletesEmptyNewSegment() throws Exception {
     Path where = copy(0);
     Files.write(where.resolve("ssyncd-9.log"), new byte[AtomixTuning.MIN_SEGMENT_BYTES]);
-    assertThat(startsOrSays(where, "")).isFalse();
+    assertThat(isStartRefused(where, "")).isFalse();
     assertThat(where.resolve("ssyncd-9.log")).doesNotExist();
   }
 
   @Test
-  void whatTheMessageSaysHelps() throws Exception {
+  void startsAfterRepairSuggestedInErrorMessage() throws Exception {
     Path where = copy(0);
     Path meta = where.resolve("ssyncd.meta");
     Files.write(meta, new byte[16]);
@@ -283,6 +283,6 @@ class DamagedFilesTest {
                     .start(new RecordingMachine(), new RecordingListener()))
         .withMessageContaining("`mv " + meta + " " + meta + ".damaged`");
     Files.move(meta, where.resolve("ssyncd.meta.damaged"));
-    assertThat(startsOrSays(where, "")).isFalse();
+    assertThat(isStartRefused(where, "")).isFalse();
   }
 }

@@ -22,11 +22,11 @@ import org.junit.jupiter.params.provider.EnumSource;
 class DeposedLeaderTest {
   @TempDir Path directory;
 
-  private BareServer c;
+  private StandaloneRaftServer c;
 
   @BeforeEach
   void open() throws Exception {
-    c = BareServer.guarded(directory, Duration.ofMinutes(10));
+    c = StandaloneRaftServer.guarded(directory, Duration.ofMinutes(10));
   }
 
   @AfterEach
@@ -34,9 +34,9 @@ class DeposedLeaderTest {
     c.close();
   }
 
-  private void is(Role role) throws Exception {
+  private void transitionTo(Role role) throws Exception {
     new ServerThread(c.context)
-        .run(
+        .runAndWait(
             () -> {
               c.context.setTerm(2);
               c.context.transition(role);
@@ -55,22 +55,22 @@ class DeposedLeaderTest {
   @EnumSource(
       value = RaftServer.Role.class,
       names = {"LEADER", "CANDIDATE"})
-  void followsWhoTellsTheMembersInANewerTerm(Role role) throws Exception {
-    is(role);
+  void stepsDownOnConfigureRequestWithNewerTerm(Role role) throws Exception {
+    transitionTo(role);
     c.configure("A", 7);
     followsAInTerm7();
   }
 
   @Test
-  void followsWhoSendsASnapshotInANewerTerm() throws Exception {
-    is(Role.LEADER);
+  void stepsDownOnInstallSnapshotWithNewerTerm() throws Exception {
+    transitionTo(Role.LEADER);
     c.install("A", 7, 1000, new byte[] {1});
     followsAInTerm7();
   }
 
   @Test
-  void leadsOnWhenAnEarlierOneIsHeard() throws Exception {
-    is(Role.LEADER);
+  void staysLeaderOnRequestsWithOlderTerm() throws Exception {
+    transitionTo(Role.LEADER);
     assertThatThrownBy(() -> c.configure("A", 1)).isInstanceOf(ExecutionException.class);
     assertThatThrownBy(() -> c.install("A", 1, 1000, new byte[] {1}))
         .isInstanceOf(ExecutionException.class);

@@ -83,7 +83,7 @@ class DiskSpaceTest {
   }
 
   @Test
-  void trap7_aLeaderWhoseDiskFillsHandsLeadershipOnAndStops() throws Exception {
+  void leaderHandsOverAndHaltsWhenDiskFills() throws Exception {
     try (LogCluster cluster = cluster(8L * MIB).startAll()) {
       Node full = cluster.node("m1");
       full.log().transfer("m1").get(10, TimeUnit.SECONDS);
@@ -91,19 +91,19 @@ class DiskSpaceTest {
       assertThat(full.log().warnings()).isEmpty();
 
       fillTo(12);
-      await().atMost(LogCluster.PATIENCE).until(() -> !full.log().warnings().isEmpty());
+      await().atMost(LogCluster.TIMEOUT).until(() -> !full.log().warnings().isEmpty());
       assertThat(full.log().warnings().get(0).text())
           .contains(small.toString())
           .contains("cluster.min-free", "8 MiB");
       full.propose("two");
 
       Path filler = fillTo(6);
-      await().atMost(LogCluster.PATIENCE).until(() -> full.listener().haltReason() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> full.listener().haltReason() != null);
       assertThat(full.listener().haltReason())
           .contains(small.toString())
           .contains("cluster.min-free", "8 MiB")
           .contains("free some disk space");
-      await().atMost(LogCluster.PATIENCE).until(() -> full.log().status().role() == Role.INACTIVE);
+      await().atMost(LogCluster.TIMEOUT).until(() -> full.log().status().role() == Role.INACTIVE);
       cluster.kill("m1");
       cluster.leader().propose("three");
 
@@ -113,21 +113,21 @@ class DiskSpaceTest {
           .withMessageContainingAll("cluster.min-free", "8 MiB");
       Files.delete(filler);
       Node again = cluster.start("m1");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(again.machine().entries()).containsExactly("one", "two", "three");
     }
   }
 
   /** Atomix writes through a mapping of a file with holes: without space that is a SIGBUS. */
   @Test
-  void trap7_aDiskThatIsFullAtOnceHaltsTheMemberNotTheProcess() throws Exception {
+  void suddenlyFullDiskHaltsMemberWithoutCrashingJvm() throws Exception {
     try (LogCluster cluster = cluster(0).startAll()) {
       Node full = cluster.node("m1");
       full.propose("one");
       fillTo(0);
       byte[] large = new byte[100_000];
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () -> {
                 cluster.node("m2").log().propose(large).get(10, TimeUnit.SECONDS);
@@ -137,7 +137,7 @@ class DiskSpaceTest {
       Files.delete(small.resolve("filler"));
       cluster.kill("m1");
       cluster.start("m1");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 }

@@ -21,76 +21,78 @@ class DoubleVoteTest {
   @TempDir Path directory;
 
   @Test
-  void trap1_noSecondVoteAfterTheLeaderWasHeardAndLost() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
-      assertThat(c.votes("A", 5)).isTrue();
+  void doesNotVoteTwiceInTermAfterLosingLeader() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(c.grantsVote("A", 5)).isTrue();
       c.heartbeat("A", 5);
       // What the follower's timer does when the leader is silent.
-      new ServerThread(c.context).run(() -> c.context.setLeader(null), Duration.ofSeconds(10));
-      assertThat(c.votes("B", 5)).isFalse();
+      new ServerThread(c.context)
+          .runAndWait(() -> c.context.setLeader(null), Duration.ofSeconds(10));
+      assertThat(c.grantsVote("B", 5)).isFalse();
       assertThat(c.context.getTerm()).isEqualTo(5);
     }
   }
 
   @Test
-  void trap1_noSecondVoteAfterARestart() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
-      assertThat(c.votes("A", 7)).isTrue();
+  void doesNotVoteTwiceInTermAfterRestart() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(c.grantsVote("A", 7)).isTrue();
       c.heartbeat("A", 7);
     }
-    try (BareServer c = new BareServer(directory, NEVER)) {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       assertThat(c.context.getTerm()).isEqualTo(7);
-      assertThat(c.votes("B", 7)).isFalse();
-      assertThat(c.votes("B", 8)).isTrue();
-      assertThat(c.votes("A", 8)).isFalse();
+      assertThat(c.grantsVote("B", 7)).isFalse();
+      assertThat(c.grantsVote("B", 8)).isTrue();
+      assertThat(c.grantsVote("A", 8)).isFalse();
     }
   }
 
   /** Whatever becomes of the file in which Atomix keeps term and vote. */
   @Test
-  void trap1_noSecondVoteWithoutAtomixOwnFile() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
-      assertThat(c.votes("A", 7)).isTrue();
+  void doesNotVoteTwiceInTermAfterAtomixMetaFileIsDeleted() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(c.grantsVote("A", 7)).isTrue();
     }
     Files.delete(directory.resolve("ssyncd.meta"));
-    try (BareServer c = new BareServer(directory, NEVER)) {
-      assertThat(c.votes("B", 6)).isFalse();
-      assertThat(c.votes("B", 7)).isFalse();
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(c.grantsVote("B", 6)).isFalse();
+      assertThat(c.grantsVote("B", 7)).isFalse();
     }
   }
 
   @Test
-  void theOwnCandidacyIsAVoteAndWrittenBeforeOthersAreAsked() throws Exception {
+  void persistsVoteForItselfBeforeRequestingVotes() throws Exception {
     long term;
-    try (BareServer c = new BareServer(directory, NEVER)) {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       new ServerThread(c.context)
-          .run(() -> c.context.transition(RaftServer.Role.CANDIDATE), Duration.ofSeconds(10));
-      assertThat(c.sent("vote")).isEqualTo(2);
+          .runAndWait(
+              () -> c.context.transition(RaftServer.Role.CANDIDATE), Duration.ofSeconds(10));
+      assertThat(c.sentCount("vote")).isEqualTo(2);
       term = c.context.getTerm();
-      assertThat(c.ledgers.votes().vote(term)).isEqualTo("C");
+      assertThat(c.ledgers.votes().votedFor(term)).isEqualTo("C");
     }
-    try (BareServer c = new BareServer(directory, NEVER)) {
-      assertThat(c.votes("A", term)).isFalse();
-      assertThat(c.votes("A", term + 1)).isTrue();
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(c.grantsVote("A", term)).isFalse();
+      assertThat(c.grantsVote("A", term + 1)).isTrue();
     }
   }
 
   @Test
-  void aPollIsNoVote() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
-      assertThat(c.polls("A", 5)).isTrue();
+  void preVoteDoesNotCountAsVote() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(c.grantsPreVote("A", 5)).isTrue();
       assertThat(c.ledgers.votes().term()).isZero();
-      assertThat(c.polls("B", 5)).isTrue();
-      assertThat(c.votes("B", 5)).isTrue();
+      assertThat(c.grantsPreVote("B", 5)).isTrue();
+      assertThat(c.grantsVote("B", 5)).isTrue();
     }
   }
 
   /** A vote that cannot be written is not given. */
   @Test
-  void aVoteThatCannotBeWrittenIsNotGiven() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void doesNotGrantVoteThatCannotBePersisted() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       c.ledgers.votes().close();
-      assertThatThrownBy(() -> c.votes("A", 5)).isInstanceOf(TimeoutException.class);
+      assertThatThrownBy(() -> c.grantsVote("A", 5)).isInstanceOf(TimeoutException.class);
     }
     try (VoteLedger votes = VoteLedger.open(directory)) {
       assertThat(votes.term()).isZero();

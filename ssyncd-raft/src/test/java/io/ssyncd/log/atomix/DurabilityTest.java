@@ -10,7 +10,7 @@ import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.net.Reach;
+import io.ssyncd.log.atomix.net.PartitionFilter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +36,7 @@ class DurabilityTest {
   @TempDir Path directory;
 
   /** A disk that syncs when the test lets it. */
-  private static final class HeldDisk implements Syncer.Disk {
+  private static final class HeldDisk implements LogSyncer.Disk {
     final Semaphore permits = new Semaphore(1_000_000);
     final AtomicInteger syncs = new AtomicInteger();
     volatile boolean broken;
@@ -67,17 +67,17 @@ class DurabilityTest {
 
   private AtomixLog create(LogConfig config) {
     HeldDisk disk = disks.computeIfAbsent(config.member(), name -> new HeldDisk());
-    return new AtomixLog(config, AtomixLogTest.SMALL, Reach.ALL, disk);
+    return new AtomixLog(config, AtomixLogTest.SMALL, PartitionFilter.ALLOW_ALL, disk);
   }
 
   @Test
-  void trap2_aLeaderWhoseDiskHangsAcknowledgesNothing() throws Exception {
+  void leaderWithHangingDiskAcknowledgesNothing() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       leader.propose("one");
       HeldDisk disk = disks.get(leader.name());
       disk.hold();
-      CompletableFuture<?> held = leader.proposal("two");
+      CompletableFuture<?> held = leader.proposeAsync("two");
       // The followers have it, and the leader too, but not on its disk.
       Node follower = cluster.followers().get(0);
       assertThatThrownBy(() -> held.get(500, TimeUnit.MILLISECONDS))
@@ -89,14 +89,14 @@ class DurabilityTest {
   }
 
   @Test
-  void trap2_followersWhoseDisksHangAreNoMajority() throws Exception {
+  void followersWithHangingDisksDoNotCountTowardsQuorum() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       leader.propose("one");
       List<HeldDisk> held =
           cluster.followers().stream().map(node -> disks.get(node.name())).toList();
       held.forEach(HeldDisk::hold);
-      CompletableFuture<?> proposal = leader.proposal("two");
+      CompletableFuture<?> proposal = leader.proposeAsync("two");
       assertThatThrownBy(() -> proposal.get(400, TimeUnit.MILLISECONDS))
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
       held.get(0).release();
@@ -123,12 +123,12 @@ class DurabilityTest {
   }
 
   @Test
-  void aMemberAloneSyncsToo() throws Exception {
+  void singleMemberSyncsBeforeAcknowledging() throws Exception {
     try (LogCluster cluster = cluster(1).startAll()) {
       Node alone = cluster.leader();
       alone.propose("one");
       disks.get("m1").hold();
-      CompletableFuture<?> held = alone.proposal("two");
+      CompletableFuture<?> held = alone.proposeAsync("two");
       assertThatThrownBy(() -> held.get(300, TimeUnit.MILLISECONDS))
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
       disks.get("m1").release();
@@ -142,17 +142,15 @@ class DurabilityTest {
       Node broken = cluster.followers().get(0);
       disks.get(broken.name()).broken = true;
       cluster.leader().propose("one");
-      await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> broken.listener().haltReason() != null);
       assertThat(broken.listener().haltReason()).contains("cannot sync").contains("no space left");
-      await()
-          .atMost(LogCluster.PATIENCE)
-          .until(() -> broken.log().status().role() == Role.INACTIVE);
+      await().atMost(LogCluster.TIMEOUT).until(() -> broken.log().status().role() == Role.INACTIVE);
       cluster.leader().propose("two");
     }
   }
 
   @Test
-  void theRealDiskIsSyncedWithFsyncAndNotWithOs() throws Exception {
+  void syncsDiskInFsyncModeButNotInOsMode() throws Exception {
     for (Durability durability : Durability.values()) {
       List<AtomixLog> logs = new ArrayList<>();
       try (LogCluster cluster =
@@ -195,26 +193,27 @@ class DurabilityTest {
   }
 
   @Test
-  void whoAsksWhileASyncRunsSharesTheNext() throws Exception {
+  void writesDuringRunningSyncShareTheNextSync() throws Exception {
     HeldDisk disk = new HeldDisk();
     ExecutorService thread = Executors.newSingleThreadExecutor();
     try {
-      Syncer syncer = new Syncer(disk, thread, new Halt(why -> {}), new LogCounters());
+      LogSyncer syncer =
+          new LogSyncer(disk, thread, new FatalErrorHandler(why -> {}), new LogCounters());
       // What a process before left behind is synced once.
-      syncer.kept().get(5, TimeUnit.SECONDS);
+      syncer.whenSynced().get(5, TimeUnit.SECONDS);
       assertThat(disk.syncs).hasValue(1);
-      assertThat(syncer.kept()).isDone();
+      assertThat(syncer.whenSynced()).isDone();
       disk.hold();
-      syncer.written();
-      CompletableFuture<Void> first = syncer.kept();
+      syncer.markDirty();
+      CompletableFuture<Void> first = syncer.whenSynced();
       await().until(() -> disk.permits.getQueueLength() == 1);
       // Nothing was written since: the sync that runs is enough.
-      assertThat(syncer.kept()).isSameAs(first);
-      syncer.written();
-      CompletableFuture<Void> second = syncer.kept();
+      assertThat(syncer.whenSynced()).isSameAs(first);
+      syncer.markDirty();
+      CompletableFuture<Void> second = syncer.whenSynced();
       assertThat(second).isNotSameAs(first);
-      syncer.written();
-      assertThat(syncer.kept()).isSameAs(second);
+      syncer.markDirty();
+      assertThat(syncer.whenSynced()).isSameAs(second);
       assertThat(first).isNotDone();
       disk.release();
       second.get(5, TimeUnit.SECONDS);
@@ -227,13 +226,14 @@ class DurabilityTest {
 
   /** Asked again for the same entries, nothing being new, it said that they were on the disk. */
   @Test
-  void afterASyncThatFailedNothingCountsAsKept() {
+  void nothingIsReportedDurableAfterFailedSync() {
     HeldDisk disk = new HeldDisk();
-    Syncer syncer = new Syncer(disk, Runnable::run, new Halt(why -> {}), new LogCounters());
+    LogSyncer syncer =
+        new LogSyncer(disk, Runnable::run, new FatalErrorHandler(why -> {}), new LogCounters());
     disk.broken = true;
-    assertThat(syncer.kept()).isCompletedExceptionally();
+    assertThat(syncer.whenSynced()).isCompletedExceptionally();
     disk.broken = false;
-    assertThat(syncer.kept()).isCompletedExceptionally();
+    assertThat(syncer.whenSynced()).isCompletedExceptionally();
     assertThat(disk.syncs).hasValue(0);
   }
 
@@ -241,14 +241,14 @@ class DurabilityTest {
     return new SegmentDisk(
         directory,
         "ssyncd",
-        new SegmentDisk.Force() {
+        new SegmentDisk.FileSync() {
           @Override
-          public void file(Path file) {
+          public void syncFile(Path file) {
             done.add(String.valueOf(file.getFileName()));
           }
 
           @Override
-          public void names(Path where) {
+          public void syncDirectory(Path where) {
             done.add("names");
           }
         });
@@ -256,7 +256,7 @@ class DurabilityTest {
 
   /** What a cut changed may be in any file, under any name. */
   @Test
-  void afterACutAllFilesAreSynced() throws Exception {
+  void syncsAllSegmentsAfterTruncation() throws Exception {
     List<String> done = new ArrayList<>();
     SegmentDisk disk = recording(done);
     Files.writeString(directory.resolve("ssyncd-1.log"), "one");
@@ -267,7 +267,7 @@ class DurabilityTest {
     disk.sync();
     assertThat(done).containsExactly("ssyncd-2.log");
     done.clear();
-    disk.cut();
+    disk.beforeTruncation();
     disk.sync();
     assertThat(done).containsExactly("ssyncd-1.log", "ssyncd-2.log", "names");
   }

@@ -11,7 +11,7 @@ import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
-import io.ssyncd.log.atomix.LogOracle.Life;
+import io.ssyncd.log.atomix.LogOracle.Incarnation;
 import io.ssyncd.log.atomix.disk.VoteLedger;
 import io.ssyncd.table.SessionTable;
 import java.io.IOException;
@@ -49,16 +49,16 @@ final class FaultyCluster implements AutoCloseable {
   private static final Duration ELECTION = Duration.ofMillis(150);
   private static final Duration HEARTBEAT = Duration.ofMillis(30);
 
-  final Network network = new Network();
+  final FaultyNetwork network = new FaultyNetwork();
   final AtomicInteger inFlight = new AtomicInteger();
   private final Path directory;
   private final LogOracle oracle;
   private final Consumer<String> trace;
   private final SortedMap<String, LogConfig.MemberAddress> addresses = new TreeMap<>();
-  private final Map<String, Running> running = new TreeMap<>();
+  private final Map<String, RunningMember> running = new TreeMap<>();
 
   /** A member that is up. */
-  record Running(String name, Life life, AtomixLog log, FragileDisk disk) {
+  record RunningMember(String name, Incarnation life, AtomixLog log, PowerLossDisk disk) {
     boolean leads() {
       LogStatus status = log.status();
       return status.role() == Role.LEADER && status.quorum();
@@ -80,22 +80,22 @@ final class FaultyCluster implements AutoCloseable {
     return List.copyOf(addresses.keySet());
   }
 
-  List<Running> running() {
+  List<RunningMember> running() {
     return List.copyOf(running.values());
   }
 
   /** The member of this name; null if it is down. */
-  @Nullable Running running(String name) {
+  @Nullable RunningMember running(String name) {
     return running.get(name);
   }
 
-  boolean whole() {
+  boolean areAllRunning() {
     return running.size() == addresses.size();
   }
 
   /** The member that has answers of a majority; null if there is none just now. */
-  @Nullable Running leader() {
-    return running.values().stream().filter(Running::leads).findFirst().orElse(null);
+  @Nullable RunningMember leader() {
+    return running.values().stream().filter(RunningMember::leads).findFirst().orElse(null);
   }
 
   private Path home(String name) {
@@ -104,36 +104,36 @@ final class FaultyCluster implements AutoCloseable {
 
   void start(String name) {
     Path home = home(name);
-    FragileDisk disk = new FragileDisk(home);
+    PowerLossDisk disk = new PowerLossDisk(home);
     AtomixLog log =
         new AtomixLog(
             new LogConfig(name, home, "random", addresses, ELECTION, HEARTBEAT, Durability.FSYNC),
             TUNING,
             network,
             disk);
-    Life life = new Life(name);
+    Incarnation life = new Incarnation(name);
     network.on(name);
     try {
-      log.start(new Watched(life), new Heard(life));
-      running.put(name, new Running(name, life, log, disk));
+      log.start(new ObservedStateMachine(life), new OracleListener(life));
+      running.put(name, new RunningMember(name, life, log, disk));
     } catch (LogRefusedException e) {
-      oracle.violated(name + " does not start: " + e);
+      oracle.recordViolation(name + " does not start: " + e);
     }
   }
 
   /** As {@code kill -9} would. */
-  void kill(Running member) {
-    oracle.ends(member.life);
+  void kill(RunningMember member) {
+    oracle.onMemberStopped(member.life);
     network.off(member.name);
     running.remove(member.name);
     member.log.abort();
     readVotes(member.name);
   }
 
-  void close(Running member) {
+  void close(RunningMember member) {
     running.remove(member.name);
     member.log.close();
-    oracle.ends(member.life);
+    oracle.onMemberStopped(member.life);
     readVotes(member.name);
   }
 
@@ -141,16 +141,16 @@ final class FaultyCluster implements AutoCloseable {
    * What was not synced is gone, or as much of it as chance wants; false if that is not known: then
    * nothing has happened.
    */
-  boolean losePower(Running member, long chance) throws IOException {
+  boolean losePower(RunningMember member, long chance) throws IOException {
     network.off(member.name);
-    oracle.ends(member.life);
-    if (!member.disk.lose()) {
-      oracle.begins(member.life);
+    oracle.onMemberStopped(member.life);
+    if (!member.disk.cutPower()) {
+      oracle.onMemberStarted(member.life);
       network.on(member.name);
       return false;
     }
     kill(member);
-    member.disk.replace(new Random(chance));
+    member.disk.restoreAfterPowerLoss(new Random(chance));
     return true;
   }
 
@@ -159,11 +159,11 @@ final class FaultyCluster implements AutoCloseable {
    */
   void wipe(String name) throws IOException {
     oracle.forgetVotes(name);
-    FragileDisk.delete(home(name));
+    PowerLossDisk.delete(home(name));
   }
 
   /** The term of a member's last vote. */
-  long votedIn(String name) {
+  long lastVoteTerm(String name) {
     try (VoteLedger ledger = VoteLedger.open(home(name))) {
       return ledger.term();
     } catch (IOException | LogRefusedException e) {
@@ -174,24 +174,24 @@ final class FaultyCluster implements AutoCloseable {
   private void readVotes(String name) {
     try (VoteLedger ledger = VoteLedger.open(home(name))) {
       long term = ledger.term();
-      String candidate = ledger.vote(term);
+      String candidate = ledger.votedFor(term);
       oracle.voted(name, term, candidate == null ? "" : candidate);
     } catch (IOException | LogRefusedException e) {
-      oracle.violated("the votes of " + name + " cannot be read: " + e);
+      oracle.recordViolation("the votes of " + name + " cannot be read: " + e);
     }
   }
 
   /** Tells the oracle what the members show. */
-  void look() {
-    for (Running member : running.values()) {
+  void reportStatusToOracle() {
+    for (RunningMember member : running.values()) {
       LogStatus status = member.log.status();
-      oracle.seen(member.life, status.appliedIndex(), status.commitIndex(), status.term());
+      oracle.onStatus(member.life, status.appliedIndex(), status.commitIndex(), status.term());
       readVotes(member.name);
     }
   }
 
   /** Proposes, and tells the oracle if it is acknowledged; {@code then} hears of it as well. */
-  void propose(Running member, byte[] bytes, Consumer<Committed> then) {
+  void propose(RunningMember member, byte[] bytes, Consumer<Committed> then) {
     inFlight.incrementAndGet();
     var unused =
         member
@@ -209,7 +209,7 @@ final class FaultyCluster implements AutoCloseable {
                 });
   }
 
-  CompletableFuture<Long> barrier(Running member) {
+  CompletableFuture<Long> barrier(RunningMember member) {
     long known = oracle.acknowledged();
     return member
         .log
@@ -217,26 +217,26 @@ final class FaultyCluster implements AutoCloseable {
         .whenComplete(
             (index, error) -> {
               if (error == null) {
-                oracle.passed(member.life, index, known);
+                oracle.onBarrierCompleted(member.life, index, known);
               } else {
                 checkRefusal(member, error);
               }
             });
   }
 
-  private void checkRefusal(Running member, Throwable error) {
+  private void checkRefusal(RunningMember member, Throwable error) {
     Throwable cause = error instanceof CompletionException ? error.getCause() : error;
     if (!(cause instanceof LogUnavailableException
         || cause instanceof RejectedExecutionException)) {
-      oracle.violated(member.name + " refuses with " + cause);
+      oracle.recordViolation(member.name + " refuses with " + cause);
     }
   }
 
   /** Everything that can be seen, for people. */
-  List<String> view() {
+  List<String> describeMembers() {
     List<String> lines = new ArrayList<>();
     for (String name : names()) {
-      Running member = running.get(name);
+      RunningMember member = running.get(name);
       lines.add(
           member == null
               ? name + " is down"
@@ -257,7 +257,7 @@ final class FaultyCluster implements AutoCloseable {
         running().stream()
             .map(
                 member -> {
-                  oracle.ends(member.life);
+                  oracle.onMemberStopped(member.life);
                   return CompletableFuture.runAsync(member.log::abort);
                 })
             .toList();
@@ -266,11 +266,11 @@ final class FaultyCluster implements AutoCloseable {
   }
 
   /** A real table that tells what it does. */
-  private final class Watched implements StateMachine {
+  private final class ObservedStateMachine implements StateMachine {
     private final SessionTable table = new SessionTable();
-    private final Life life;
+    private final Incarnation life;
 
-    Watched(Life life) {
+    ObservedStateMachine(Incarnation life) {
       this.life = life;
     }
 
@@ -294,10 +294,10 @@ final class FaultyCluster implements AutoCloseable {
     }
   }
 
-  private final class Heard implements LogListener {
-    private final Life life;
+  private final class OracleListener implements LogListener {
+    private final Incarnation life;
 
-    Heard(Life life) {
+    OracleListener(Incarnation life) {
       this.life = life;
     }
 
@@ -305,14 +305,14 @@ final class FaultyCluster implements AutoCloseable {
     public void roleChanged(Role role, long term) {
       trace.accept(life.member + " is " + role + " in term " + term);
       if (role == Role.LEADER) {
-        oracle.leads(life, term);
+        oracle.onBecameLeader(life, term);
       }
     }
 
     @Override
     public void leaderChanged(@Nullable String leader, long term) {
       if (leader != null) {
-        oracle.follows(life, leader, term);
+        oracle.onLeaderReported(life, leader, term);
       }
     }
 

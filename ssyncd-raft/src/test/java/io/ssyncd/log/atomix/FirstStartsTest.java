@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogStatus;
-import io.ssyncd.session.Drawn;
+import io.ssyncd.session.RandomRecords;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -28,7 +28,7 @@ class FirstStartsTest {
   @TempDir Path directory;
 
   private void start(long seed) throws Exception {
-    BadWeather weather = new BadWeather(seed, BAD_MESSAGES);
+    LossyNetwork weather = new LossyNetwork(seed, BAD_MESSAGES);
     try (LogCluster cluster =
         new LogCluster(
             directory.resolve("start" + seed),
@@ -38,7 +38,7 @@ class FirstStartsTest {
       for (String name : cluster.names()) {
         cluster.start(name);
       }
-      await().atMost(LogCluster.PATIENCE).until(() -> isHealthy(cluster));
+      await().atMost(LogCluster.TIMEOUT).until(() -> isHealthy(cluster));
       for (String name : cluster.names()) {
         cluster.kill(name);
         cluster.wipe(name);
@@ -80,13 +80,13 @@ class FirstStartsTest {
   }
 
   @Test
-  void everyday() throws Exception {
-    starts(10, 10, Drawn.seedOfThisRun());
+  void tenClustersBootstrapOnLossyNetwork() throws Exception {
+    starts(10, 10, RandomRecords.seedOfThisRun());
   }
 
   @Test
   @Tag("share-3")
-  void aHundred() throws Exception {
-    starts(100, 20, Drawn.seedOfThisRun());
+  void hundredClustersBootstrapOnLossyNetwork() throws Exception {
+    starts(100, 20, RandomRecords.seedOfThisRun());
   }
 }

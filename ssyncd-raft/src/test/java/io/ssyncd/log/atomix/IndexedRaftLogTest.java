@@ -61,7 +61,7 @@ class IndexedRaftLogTest {
   }
 
   @Test
-  void readersStandWhereAtomixPutsThemAfterTruncationCompactionAndRestart() {
+  void readerPositionsMatchAtomixAfterTruncationCompactionAndRestart() {
     try (RaftLog log = open(8 << 10)) {
       assertSamePositions(log);
       append(log, 1, 2_000);

@@ -22,11 +22,11 @@ class LeaderStickinessTest {
   private static final Duration ELECTION = Duration.ofMinutes(10);
 
   @TempDir Path directory;
-  private BareServer c;
+  private StandaloneRaftServer c;
 
   @BeforeEach
   void open() throws Exception {
-    c = BareServer.guarded(directory, ELECTION);
+    c = StandaloneRaftServer.guarded(directory, ELECTION);
   }
 
   @AfterEach
@@ -35,45 +35,45 @@ class LeaderStickinessTest {
   }
 
   private void onServer(Runnable task) throws Exception {
-    new ServerThread(c.context).run(task, Duration.ofSeconds(10));
+    new ServerThread(c.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
   @Test
-  void rejectsAPreVoteWhileTheLeaderIsHeard() throws Exception {
+  void rejectsPreVoteWhileInContactWithLeader() throws Exception {
     c.heartbeat("A", 3);
 
-    assertThat(c.polls("B", 3)).isFalse();
-    assertThat(c.polls("B", 9)).isFalse();
+    assertThat(c.grantsPreVote("B", 3)).isFalse();
+    assertThat(c.grantsPreVote("B", 9)).isFalse();
     assertThat(c.context.getTerm()).isEqualTo(3);
     assertThat(c.context.getLeader().memberId().id()).isEqualTo("A");
   }
 
   @Test
-  void grantsTheFirstPreVoteAfterACrashAlthoughItHeardOneMoreHeartbeat() throws Exception {
+  void grantsPreVoteOneHeartbeatBeforeOwnElectionTimeout() throws Exception {
     c.heartbeat("A", 3);
-    c.heardClock.addAndGet(ELECTION.minus(LogConfig.HEARTBEAT).toNanos() + 1);
+    c.contactClock.addAndGet(ELECTION.minus(LogConfig.HEARTBEAT).toNanos() + 1);
     onServer(() -> c.context.setHeartbeatInterval(LogConfig.HEARTBEAT));
 
-    assertThat(c.polls("B", 3)).isTrue();
+    assertThat(c.grantsPreVote("B", 3)).isTrue();
   }
 
   @Test
   void grantsAPreVoteWithoutALeader() throws Exception {
-    assertThat(c.polls("B", 3)).isTrue();
+    assertThat(c.grantsPreVote("B", 3)).isTrue();
   }
 
   @Test
-  void votesForTheTargetOfATransferWhileTheLeaderIsHeard() throws Exception {
+  void votesForTransferTargetWhileInContactWithLeader() throws Exception {
     c.heartbeat("A", 3);
 
-    assertThat(c.votes("B", 4)).isTrue();
+    assertThat(c.grantsVote("B", 4)).isTrue();
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void ownPreVoteNeedsAMajorityAndKeepsTheTerm(boolean granted) throws Exception {
     c.heartbeat("A", 3);
-    c.answer(
+    c.stubResponse(
         "poll",
         PollResponse.builder()
             .withStatus(RaftResponse.Status.OK)
@@ -85,7 +85,7 @@ class LeaderStickinessTest {
     onServer(() -> new PreVote(c.context, majorities::incrementAndGet).start());
     onServer(() -> {}); // runs after the responses
 
-    assertThat(c.sent("poll")).isEqualTo(2);
+    assertThat(c.sentCount("poll")).isEqualTo(2);
     assertThat(majorities).hasValue(granted ? 1 : 0);
     assertThat(c.context.getTerm()).isEqualTo(3);
   }

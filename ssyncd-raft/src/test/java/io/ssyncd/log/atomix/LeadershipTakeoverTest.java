@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LeadershipTakeoverTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
-  private static final Duration PATIENCE = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   @TempDir Path directory;
 
@@ -31,50 +31,51 @@ class LeadershipTakeoverTest {
 
   /** Who was asked to lead while there was no majority left one behind each time. */
   @Test
-  void aWaitForALeaderThatDoesNotComeLeavesNoListener() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void removesElectionListenerAfterTimeout() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       int before = listeners(c.context);
       assertThatThrownBy(
               () ->
                   new LeadershipTakeover(c.context, Duration.ofMillis(20))
-                      .lead()
+                      .becomeLeader()
                       .get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContaining("no leader");
       assertThat(listeners(c.context)).isEqualTo(before);
-      assertThat(c.sent("transfer")).isZero();
+      assertThat(c.sentCount("transfer")).isZero();
     }
   }
 
   /** A hands its place to C, which stands for election in the next term. */
-  private static CompletableFuture<Void> handedOver(BareServer c) throws Exception {
-    c.answer("transfer", TransferResponse.builder().withStatus(RaftResponse.Status.OK).build());
+  private static CompletableFuture<Void> handedOver(StandaloneRaftServer c) throws Exception {
+    c.stubResponse(
+        "transfer", TransferResponse.builder().withStatus(RaftResponse.Status.OK).build());
     c.heartbeat("A", 1);
-    CompletableFuture<Void> leads = new LeadershipTakeover(c.context).lead();
-    await().atMost(PATIENCE).until(() -> c.sent("vote") > 0);
+    CompletableFuture<Void> leads = new LeadershipTakeover(c.context).becomeLeader();
+    await().atMost(TIMEOUT).until(() -> c.sentCount("vote") > 0);
     return leads;
   }
 
   /** It went on, and deposed that one as well. */
   @Test
-  void whoIsPassedOverGivesUp() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void givesUpWhenAnotherMemberWinsElection() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       CompletableFuture<Void> leads = handedOver(c);
       c.heartbeat("B", 3);
       assertThatThrownBy(() -> leads.get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContainingAll("B was elected", "term 3");
-      assertThat(c.sent("transfer")).isEqualTo(1);
+      assertThat(c.sentCount("transfer")).isEqualTo(1);
       assertThat(c.context.getTerm()).isEqualTo(3);
     }
   }
 
   @Test
-  void aLeaderThatGetsItsPlaceBackIsAskedAgain() throws Exception {
-    try (BareServer c = new BareServer(directory, NEVER)) {
+  void retriesTransferWhenOldLeaderIsReelected() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       CompletableFuture<Void> leads = handedOver(c);
       c.heartbeat("A", 3);
-      await().atMost(PATIENCE).until(() -> c.sent("transfer") == 2);
+      await().atMost(TIMEOUT).until(() -> c.sentCount("transfer") == 2);
       assertThat(leads).isNotDone();
     }
   }

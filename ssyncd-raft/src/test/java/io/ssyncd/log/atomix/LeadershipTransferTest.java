@@ -40,33 +40,35 @@ class LeadershipTransferTest {
    * this went on for ever.
    */
   @Test
-  void anHeirThatHasNotHeardOfTheLeaderDoesNotDeposeIt() throws Exception {
-    Network network = new Network();
+  void targetWithoutLeaderContactDoesNotDisruptLeader() throws Exception {
+    FaultyNetwork network = new FaultyNetwork();
     try (LogCluster cluster =
         new LogCluster(
                 directory,
                 3,
-                config -> new AtomixLog(patient(config), AtomixLogTest.SMALL, network, null),
+                config ->
+                    new AtomixLog(
+                        withLongElectionTimeout(config), AtomixLogTest.SMALL, network, null),
                 log -> ((AtomixLog) log).abort())
             .startAll()) {
       Node leader = cluster.leader();
-      Node heir = cluster.followers().get(0);
-      network.cutOneWay(leader.name(), heir.name());
+      Node successor = cluster.followers().get(0);
+      network.cutOneWay(leader.name(), successor.name());
       leader.propose("the heir does not hear of it");
-      await().atMost(LogCluster.PATIENCE).until(() -> heir.log().status().leader() == null);
+      await().atMost(LogCluster.TIMEOUT).until(() -> successor.log().status().leader() == null);
       long term = leader.log().status().term();
-      CompletableFuture<Void> leads = heir.log().transfer(heir.name());
+      CompletableFuture<Void> leads = successor.log().transfer(successor.name());
       network.heal();
       leads.get(10, TimeUnit.SECONDS);
       // A busy machine may need a second round. After deposing the leader, and another one's
       // election, it would be the third.
-      assertThat(heir.log().status().term()).isBetween(term + 1, term + 2);
-      cluster.awaitEqual();
+      assertThat(successor.log().status().term()).isBetween(term + 1, term + 2);
+      cluster.awaitConvergence();
     }
   }
 
   /** Nobody else stands for election because a machine is busy. */
-  private static LogConfig patient(LogConfig config) {
+  private static LogConfig withLongElectionTimeout(LogConfig config) {
     return new LogConfig(
         config.member(),
         config.directory(),
@@ -85,7 +87,7 @@ class LeadershipTransferTest {
       node.log().preferHeirs(Comparator.comparing(LeadershipTransferTest::published));
     }
     await()
-        .atMost(LogCluster.PATIENCE)
+        .atMost(LogCluster.TIMEOUT)
         .until(
             () ->
                 leader.log().members().stream()
@@ -97,7 +99,7 @@ class LeadershipTransferTest {
     return notice == null ? "" : new String(notice, StandardCharsets.UTF_8);
   }
 
-  private static Node keeper(LogCluster cluster) throws Exception {
+  private static Node nonWitnessLeader(LogCluster cluster) throws Exception {
     Node leader = cluster.leader();
     if (leader.name().equals("m4")) {
       leader.log().transfer("m1").get();
@@ -106,33 +108,33 @@ class LeadershipTransferTest {
     return leader;
   }
 
-  private static List<String> heirs(Node leader) {
+  private static List<String> successors(Node leader) {
     return List.of("m1", "m2", "m3").stream().filter(name -> !name.equals(leader.name())).toList();
   }
 
   @Test
-  void aLeaderThatIsClosedHandsOnToTheBest() throws Exception {
+  void closingLeaderHandsOverToPreferredSuccessor() throws Exception {
     try (LogCluster cluster = cluster()) {
-      Node leader = keeper(cluster);
-      List<String> heirs = heirs(leader);
-      rank(cluster, leader, List.of(heirs.get(0), heirs.get(1), "m4"));
+      Node leader = nonWitnessLeader(cluster);
+      List<String> successors = successors(leader);
+      rank(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
       long term = leader.log().status().term();
       cluster.stop(leader.name());
-      assertThat(cluster.leader().name()).isEqualTo(heirs.get(1));
+      assertThat(cluster.leader().name()).isEqualTo(successors.get(1));
       assertThat(cluster.leader().log().status().term()).isEqualTo(term + 1);
     }
   }
 
   @Test
-  void aLeaderThatIsTakenOutHandsOnToTheBest() throws Exception {
+  void removedLeaderHandsOverToPreferredSuccessor() throws Exception {
     try (LogCluster cluster = cluster()) {
-      Node leader = keeper(cluster);
-      List<String> heirs = heirs(leader);
-      rank(cluster, leader, List.of(heirs.get(0), heirs.get(1), "m4"));
-      RecordingListener others = cluster.node(heirs.get(0)).listener();
+      Node leader = nonWitnessLeader(cluster);
+      List<String> successors = successors(leader);
+      rank(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
+      RecordingListener others = cluster.node(successors.get(0)).listener();
       long term = leader.log().status().term();
       leader.log().removeMember(leader.name(), false).get();
-      assertThat(others.events()).contains("leader " + heirs.get(1) + " " + (term + 1));
+      assertThat(others.events()).contains("leader " + successors.get(1) + " " + (term + 1));
     }
   }
 }

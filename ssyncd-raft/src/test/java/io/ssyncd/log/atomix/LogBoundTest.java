@@ -52,13 +52,13 @@ class LogBoundTest {
 
   @Tag("long")
   @Test
-  void theFilesStayBelowTheirBoundWhileTheSameKeysChange() throws Exception {
+  void diskUsageStaysBoundedWhileSameKeysChange() throws Exception {
     update(1_000_000);
   }
 
   @Test
   @Tag("share-3")
-  void theFilesStayBelowTheirBoundForAWeekOfUpdates() throws Exception {
+  void diskUsageStaysBoundedForAWeekOfUpdates() throws Exception {
     update(20_000_000);
   }
 

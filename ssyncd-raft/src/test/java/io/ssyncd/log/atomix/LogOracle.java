@@ -39,7 +39,7 @@ final class LogOracle {
   private record Batch(String ingester, long epoch, long sequence) {}
 
   /** One member from a start to its end. */
-  static final class Life {
+  static final class Incarnation {
     final String member;
     private long last;
     private long statusApplied;
@@ -47,7 +47,7 @@ final class LogOracle {
     private long term;
     private boolean over;
 
-    Life(String member) {
+    Incarnation(String member) {
       this.member = member;
     }
   }
@@ -57,22 +57,22 @@ final class LogOracle {
   }
 
   /** The first promise that was broken; null while all are kept. */
-  synchronized @Nullable String broken() {
+  synchronized @Nullable String firstViolation() {
     return broken;
   }
 
-  synchronized void violated(String what) {
+  synchronized void recordViolation(String what) {
     if (broken == null) {
       broken = what;
     }
   }
 
   synchronized void applied(
-      Life life, long index, byte[] bytes, Outcome outcome, String digestAfter) {
+      Incarnation life, long index, byte[] bytes, Outcome outcome, String digestAfter) {
     Applied now = new Applied(bytes.length, Arrays.hashCode(bytes), outcome, digestAfter);
     long before = history.lowerKey(index);
     if (before != life.last) {
-      violated(
+      recordViolation(
           life.member
               + " applies index "
               + index
@@ -84,7 +84,7 @@ final class LogOracle {
     Applied known = history.get(index);
     if (known == null) {
       if (index < history.lastKey()) {
-        violated(
+        recordViolation(
             life.member
                 + " applies index "
                 + index
@@ -93,71 +93,73 @@ final class LogOracle {
                 + " has passed over");
       }
       history.put(index, now);
-      judge(index, bytes, outcome);
+      checkOutcome(index, bytes, outcome);
     } else if (!known.equals(now)) {
-      violated(life.member + " has " + now + " at index " + index + ", another one had " + known);
+      recordViolation(
+          life.member + " has " + now + " at index " + index + ", another one had " + known);
     }
     life.last = index;
   }
 
   /** What only has to be said of an index once. */
-  private void judge(long index, byte[] bytes, Outcome outcome) {
+  private void checkOutcome(long index, byte[] bytes, Outcome outcome) {
     Entry entry;
     try {
       entry = EntryCodec.decode(bytes);
     } catch (MalformedEntryException e) {
       if (outcome != Outcome.MALFORMED) {
-        violated("index " + index + " is no entry, and its outcome is " + outcome);
+        recordViolation("index " + index + " is no entry, and its outcome is " + outcome);
       }
       return;
     }
     if (entry instanceof Entry.Batch batch) {
-      judge(index, batch, outcome);
+      checkOutcome(index, batch, outcome);
     } else if (entry instanceof Entry.Open open) {
-      if (once(index, open.request(), outcome)) {
+      if (checkAppliedOnce(index, open.request(), outcome)) {
         epoch = index;
         ingester = open.ingester();
         sequence = 0;
       }
     } else if (entry instanceof Entry.Command command) {
-      once(index, command.request(), outcome);
+      checkAppliedOnce(index, command.request(), outcome);
     }
   }
 
-  private void judge(long index, Entry.Batch batch, Outcome outcome) {
+  private void checkOutcome(long index, Entry.Batch batch, Outcome outcome) {
     Batch id = new Batch(batch.ingester(), batch.epoch(), batch.sequence());
     boolean reigns = batch.epoch() == epoch && batch.ingester().equals(ingester);
     if (outcome == Outcome.APPLIED) {
       if (!reigns) {
-        violated(id + " took effect at " + index + ", and the epoch is " + epoch);
+        recordViolation(id + " took effect at " + index + ", and the epoch is " + epoch);
       } else if (batch.sequence() != sequence + 1) {
-        violated(id + " took effect at " + index + " after sequence " + sequence);
+        recordViolation(id + " took effect at " + index + " after sequence " + sequence);
       }
       if (!batches.add(id)) {
-        violated(id + " took effect a second time, at " + index);
+        recordViolation(id + " took effect a second time, at " + index);
       }
       sequence = batch.sequence();
     } else if (reigns && batch.sequence() == sequence + 1) {
-      violated(id + " is the next one and is " + outcome + " at " + index);
+      recordViolation(id + " is the next one and is " + outcome + " at " + index);
     }
   }
 
-  private boolean once(long index, UUID request, Outcome outcome) {
+  private boolean checkAppliedOnce(long index, UUID request, Outcome outcome) {
     boolean first = requests.add(request);
     if (first != (outcome == Outcome.APPLIED)) {
-      violated("request " + request + " is " + outcome + " at " + index + ", first: " + first);
+      recordViolation(
+          "request " + request + " is " + outcome + " at " + index + ", first: " + first);
     }
     return first;
   }
 
-  synchronized void restored(Life life, long index, String digest) {
+  synchronized void restored(Incarnation life, long index, String digest) {
     Applied known = history.get(index);
     if (known == null || !known.digest.equals(digest)) {
-      violated(
+      recordViolation(
           life.member + " has read a snapshot with " + digest + " at " + index + ", not " + known);
     }
     if (index < life.last) {
-      violated(life.member + " went back from " + life.last + " to a snapshot at " + index);
+      recordViolation(life.member + " went back from " + life.last + " to a snapshot at " + index);
     }
     life.last = index;
   }
@@ -169,7 +171,7 @@ final class LogOracle {
         || known.length != bytes.length
         || known.hash != Arrays.hashCode(bytes)
         || known.outcome != outcome) {
-      violated(
+      recordViolation(
           String.format(
               "%s was told that %d bytes (hash %d) are at index %d, %s; there is %s",
               member, bytes.length, Arrays.hashCode(bytes), index, outcome, known));
@@ -187,7 +189,7 @@ final class LogOracle {
     return acknowledgements;
   }
 
-  synchronized long applied(Life life) {
+  synchronized long applied(Incarnation life) {
     return life.last;
   }
 
@@ -196,31 +198,31 @@ final class LogOracle {
   }
 
   /** A barrier has returned that was asked for when {@code known} was acknowledged. */
-  synchronized void passed(Life life, long index, long known) {
+  synchronized void onBarrierCompleted(Incarnation life, long index, long known) {
     if (!life.over && (index < known || life.last < index)) {
-      violated(
+      recordViolation(
           String.format(
               "a barrier of %s says %d; acknowledged before it was %d, applied there is %d",
               life.member, index, known, life.last));
     }
   }
 
-  synchronized void leads(Life life, long term) {
-    follows(life, life.member, term);
+  synchronized void onBecameLeader(Incarnation life, long term) {
+    onLeaderReported(life, life.member, term);
   }
 
   /** A member takes another one, or itself, for the leader. */
-  synchronized void follows(Life life, String leader, long term) {
+  synchronized void onLeaderReported(Incarnation life, String leader, long term) {
     String known = leaders.putIfAbsent(term, leader);
     if (known != null && !known.equals(leader)) {
-      violated(
+      recordViolation(
           String.format(
               "%s says that %s leads in term %d, in which %s does",
               life.member, leader, term, known));
     }
   }
 
-  synchronized int reigns() {
+  synchronized int leaderTermCount() {
     return leaders.size();
   }
 
@@ -231,7 +233,8 @@ final class LogOracle {
     }
     String known = votes.putIfAbsent(member + " in term " + term, candidate);
     if (known != null && !known.equals(candidate)) {
-      violated(member + " votes in term " + term + " for " + candidate + ", before for " + known);
+      recordViolation(
+          member + " votes in term " + term + " for " + candidate + ", before for " + known);
     }
   }
 
@@ -240,9 +243,9 @@ final class LogOracle {
     votes.keySet().removeIf(vote -> vote.startsWith(member + " "));
   }
 
-  synchronized void seen(Life life, long applied, long committed, long term) {
+  synchronized void onStatus(Incarnation life, long applied, long committed, long term) {
     if (applied < life.statusApplied || committed < life.statusCommitted || term < life.term) {
-      violated(
+      recordViolation(
           String.format(
               "%s shows applied %d, committed %d, term %d after %d, %d, %d",
               life.member,
@@ -258,18 +261,18 @@ final class LogOracle {
     life.term = term;
   }
 
-  synchronized void halted(Life life, String why) {
+  synchronized void halted(Incarnation life, String why) {
     if (!life.over) {
-      violated(life.member + " has halted: " + why);
+      recordViolation(life.member + " has halted: " + why);
     }
   }
 
-  synchronized void begins(Life life) {
+  synchronized void onMemberStarted(Incarnation life) {
     life.over = false;
   }
 
   /** From here on the member may do what it likes; what it applies still counts. */
-  synchronized void ends(Life life) {
+  synchronized void onMemberStopped(Incarnation life) {
     life.over = true;
   }
 }

@@ -18,7 +18,7 @@ class LostLeaderLogTest {
   @TempDir Path directory;
 
   @Test
-  void bothSurvivorsWarnOfACrashAndNoMemberOfAHandover() throws Exception {
+  void survivorsWarnAfterLeaderCrashButNotAfterHandover() throws Exception {
     try (LogCluster cluster =
         new LogCluster(
                 directory,
@@ -29,19 +29,19 @@ class LostLeaderLogTest {
       LogCluster.Node first = cluster.leader();
       String successor = cluster.followers().get(0).name();
       first.propose("before");
-      cluster.awaitEqual();
-      try (CapturedLog log = CapturedLog.of(LeaderLog.class)) {
+      cluster.awaitConvergence();
+      try (CapturedLog log = CapturedLog.of(LeaderChangeLogger.class)) {
         first.log().transfer(successor).get(30, TimeUnit.SECONDS);
         cluster.leader().propose("after the handover");
-        cluster.awaitEqual();
-        assertThat(log.at(WARN)).isEmpty();
+        cluster.awaitConvergence();
+        assertThat(log.messagesAt(WARN)).isEmpty();
 
         String lost = cluster.leader().name();
         cluster.kill(lost);
-        await().atMost(LogCluster.PATIENCE).until(() -> log.at(WARN).size() >= 2);
+        await().atMost(LogCluster.TIMEOUT).until(() -> log.messagesAt(WARN).size() >= 2);
         cluster.leader().propose("after the crash");
-        cluster.awaitEqual();
-        assertThat(log.at(WARN)).hasSize(2).allMatch(line -> line.contains(lost));
+        cluster.awaitConvergence();
+        assertThat(log.messagesAt(WARN)).hasSize(2).allMatch(line -> line.contains(lost));
       }
     }
   }

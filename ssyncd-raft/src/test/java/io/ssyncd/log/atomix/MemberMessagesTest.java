@@ -16,7 +16,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * What members and those who want to be one tell each other, as the first release has its bytes:
- * both releases are in one cluster while it is upgraded. {@link RosterTest} has those of the log.
+ * both releases are in one cluster while it is upgraded. {@link MemberListTest} has those of the
+ * log.
  */
 class MemberMessagesTest {
   private static final MemberAddress LB1 = new MemberAddress("10.0.0.1", 7777, false);
@@ -33,7 +34,7 @@ class MemberMessagesTest {
   }
 
   /** Each that is cut is refused. */
-  private static <T> void same(
+  private static <T> void assertWireFormat(
       T message, String hex, Function<T, byte[]> encode, Function<byte[], T> decode) {
     assertThat(HexFormat.of().formatHex(encode.apply(message))).isEqualTo(hex);
     assertThat(decode.apply(bytes(hex))).isEqualTo(message);
@@ -44,13 +45,13 @@ class MemberMessagesTest {
   }
 
   @Test
-  void introductions() {
-    same(
+  void joinRequestMatchesGoldenBytes() {
+    assertWireFormat(
         new Introduction(Optional.empty(), "w1", W1),
         "0100" + W1_BYTES,
         Introduction::encode,
         Introduction::decode);
-    same(
+    assertWireFormat(
         new Introduction(Optional.of("c"), "lb1", LB1),
         "0101" + "0163" + LB1_BYTES,
         Introduction::encode,
@@ -64,9 +65,9 @@ class MemberMessagesTest {
   }
 
   @Test
-  void whatBecomesOfWhoIntroducesItself() {
+  void joinResponseMatchesGoldenBytes() {
     for (Introduced.Code code : Introduced.Code.values()) {
-      same(
+      assertWireFormat(
           new Introduced(code, "c", "lb1", MEMBERS, "ask \u00e4"),
           "010" + code.ordinal() + "0163" + "036c6231" + MEMBERS_BYTES + "0006" + "61736b20c3a4",
           Introduced::encode,
@@ -83,20 +84,20 @@ class MemberMessagesTest {
 
   /** A later release may say more. */
   @Test
-  void whatFollowsAnIntroductionIsPassedOver() {
+  void ignoresTrailingBytesInJoinMessages() {
     assertThat(Introduction.decode(bytes("0100" + W1_BYTES + "07")).name()).isEqualTo("w1");
     String answer = "0100" + "0163" + "036c6231" + MEMBERS_BYTES + "0000";
     assertThat(Introduced.decode(bytes(answer + "07")).name()).isEqualTo("lb1");
   }
 
   @Test
-  void probes() {
+  void probeMatchesGoldenBytes() {
     byte[] encoded = new Probe(1, 2, 3, new byte[] {7, 8}).encode();
     String fixed = "01" + "0000000000000001" + "0000000000000002" + "0000000000000003";
     assertThat(encoded).isEqualTo(bytes(fixed + "0708"));
     Probe probe = Probe.decode(encoded);
-    assertThat(probe.notice()).containsExactly(7, 8);
-    assertThat(new long[] {probe.sent(), probe.received(), probe.answered()})
+    assertThat(probe.statusMessage()).containsExactly(7, 8);
+    assertThat(new long[] {probe.sentMicros(), probe.receivedMicros(), probe.respondedMicros()})
         .containsExactly(1, 2, 3);
     assertThatIllegalArgumentException().isThrownBy(() -> Probe.decode(Arrays.copyOf(encoded, 24)));
     assertThatIllegalArgumentException()
@@ -104,19 +105,19 @@ class MemberMessagesTest {
   }
 
   @Test
-  void whatAMemberWithoutALogIsTold() {
-    same(
+  void clusterInfoMatchesGoldenBytes() {
+    assertWireFormat(
         new ClusterInfo(
             true,
             9,
             new LastEntry(8, 1234),
-            new ClusterInfo.Voters(
+            new ClusterInfo.RaftConfiguration(
                 77,
                 8,
                 1_700_000_000_000L,
                 new TreeMap<>(
                     Map.of("lb1", RaftMember.Type.ACTIVE, "w1", RaftMember.Type.PASSIVE))),
-            new Roster(70, MEMBERS)),
+            new MemberList(70, MEMBERS)),
         "0101"
             + "0000000000000009"
             + "0000000000000008"
@@ -137,8 +138,8 @@ class MemberMessagesTest {
   }
 
   @Test
-  void requestsToChangeTheMembersAndTheirResults() {
-    RosterChange change = new RosterChange.Remove("lb1");
+  void membershipChangeMessagesMatchGoldenBytes() {
+    MemberListChange change = new MemberListChange.Remove("lb1");
     assertThat(MemberChangeClient.encode(change, false))
         .isEqualTo(bytes("00" + "0102" + "036c6231"));
     assertThat(MemberChangeClient.encode(change, true))
@@ -147,17 +148,17 @@ class MemberMessagesTest {
         .extracting(Enum::name)
         .containsExactly("DONE", "REFUSED", "UNAVAILABLE", "ELSEWHERE");
     assertThat(MemberChangeResult.DONE.encode()).isEqualTo(bytes("00"));
-    assertThat(MemberChangeResult.elsewhere("n\u00f6").encode()).isEqualTo(bytes("03" + "6ec3b6"));
+    assertThat(MemberChangeResult.notLeader("n\u00f6").encode()).isEqualTo(bytes("03" + "6ec3b6"));
     assertThat(MemberChangeResult.decode(bytes("03" + "6ec3b6")))
-        .isEqualTo(MemberChangeResult.elsewhere("n\u00f6"));
+        .isEqualTo(MemberChangeResult.notLeader("n\u00f6"));
     assertThatIllegalArgumentException().isThrownBy(() -> MemberChangeResult.decode(new byte[0]));
     assertThatIllegalArgumentException().isThrownBy(() -> MemberChangeResult.decode(bytes("04")));
   }
 
   /** It is in a file as well. */
   @Test
-  void theEndOfALog() {
-    same(
+  void lastEntryMatchesGoldenBytes() {
+    assertWireFormat(
         new LastEntry(8, 1234),
         "0000000000000008" + "00000000000004d2",
         LastEntry::encode,

@@ -63,14 +63,15 @@ class PairedLogsTest {
     return log;
   }
 
-  private AtomixLog alone(String cluster, String name, int host, boolean again) throws Exception {
+  private AtomixLog startSingleMember(String cluster, String name, int host, boolean again)
+      throws Exception {
     AtomixLog log =
         start(config(cluster, name, new TreeMap<>(java.util.Map.of(name, address(host))), again));
     await().atMost(Duration.ofSeconds(30)).until(() -> log.status().role() == Role.LEADER);
     return log;
   }
 
-  private Introduced introduce(int host, String name, int to, String cluster) throws IOException {
+  private Introduced requestJoin(int host, String name, int to, String cluster) throws IOException {
     return Introduce.ask(
         new Introduction(Optional.ofNullable(cluster), name, address(host)),
         new InetSocketAddress(network.address(to), LoopbackNetwork.PORT),
@@ -82,7 +83,7 @@ class PairedLogsTest {
         .atMost(Duration.ofSeconds(30))
         .ignoreExceptions()
         .until(
-            () -> introduce(host, name, to, null),
+            () -> requestJoin(host, name, to, null),
             answer -> answer.code() == Introduced.Code.MEMBER);
   }
 
@@ -102,8 +103,8 @@ class PairedLogsTest {
   }
 
   @Test
-  void theFirstThatComesIsTakenInAndOthersNeedAnOperator() throws Exception {
-    AtomixLog a = alone("pair-1", "host", 1, false);
+  void firstPeerJoinsAutomaticallyAndLaterPeersNeedOperator() throws Exception {
+    AtomixLog a = startSingleMember("pair-1", "host", 1, false);
     propose(a, "before");
 
     Introduced answer = join(2, "host", 1);
@@ -113,10 +114,10 @@ class PairedLogsTest {
     AtomixLog b = start(config(answer.cluster(), answer.name(), answer.members(), false));
     awaitVoters(a, 2);
     propose(b, "from the second");
-    Introduced third = introduce(3, "host", 1, null);
+    Introduced third = requestJoin(3, "host", 1, null);
     assertThat(third.code()).isEqualTo(Introduced.Code.OPERATOR);
     assertThat(third.text()).contains("ssyncdctl member add host-3 " + address(3).text());
-    assertThat(introduce(2, "any", 1, null).name())
+    assertThat(requestJoin(2, "any", 1, null).name())
         .as("a member that lost its directory")
         .isEqualTo("host-2");
     a.addMember("host-3", address(3)).get(20, java.util.concurrent.TimeUnit.SECONDS);
@@ -125,8 +126,8 @@ class PairedLogsTest {
 
   /** Whoever was taken out does not come back by itself. */
   @Test
-  void onlyTheFirstIsEverTakenInWithoutAnOperator() throws Exception {
-    AtomixLog a = alone("pair-1", "a", 1, false);
+  void removedPeerCannotRejoinAutomatically() throws Exception {
+    AtomixLog a = startSingleMember("pair-1", "a", 1, false);
     Introduced answer = join(2, "b", 1);
     AtomixLog b = start(config(answer.cluster(), answer.name(), answer.members(), false));
     awaitVoters(a, 2);
@@ -134,12 +135,12 @@ class PairedLogsTest {
     b.close();
     await().atMost(Duration.ofSeconds(30)).until(() -> names(a).equals(List.of("a")));
 
-    assertThat(introduce(2, "b", 1, null).code()).isEqualTo(Introduced.Code.OPERATOR);
+    assertThat(requestJoin(2, "b", 1, null).code()).isEqualTo(Introduced.Code.OPERATOR);
   }
 
   @Test
-  void aSurvivorGoesOnAloneFromAllThatItHolds() throws Exception {
-    AtomixLog a = alone("pair-1", "a", 1, false);
+  void survivorFormsNewClusterFromItsLog() throws Exception {
+    AtomixLog a = startSingleMember("pair-1", "a", 1, false);
     Introduced answer = join(2, "b", 1);
     AtomixLog b = start(config(answer.cluster(), answer.name(), answer.members(), false));
     awaitVoters(a, 2);
@@ -152,14 +153,14 @@ class PairedLogsTest {
     long index = b.status().commitIndex();
     b.close();
 
-    AtomixLog survivor = alone("pair-2", "b", 2, true);
+    AtomixLog survivor = startSingleMember("pair-2", "b", 2, true);
 
     assertThat(names(survivor)).containsExactly("b");
     propose(survivor, "alone");
     assertThat(survivor.status().term()).isGreaterThan(term);
     assertThat(survivor.status().commitIndex()).isGreaterThan(index);
 
-    Introduced refused = introduce(1, "a", 2, "pair-1");
+    Introduced refused = requestJoin(1, "a", 2, "pair-1");
     assertThat(refused.code()).isEqualTo(Introduced.Code.OTHER_CLUSTER);
     SortedMap<String, MemberAddress> both = new TreeMap<>(answer.members());
     AtomixLog old = start(config("pair-1", "a", both, false));
@@ -177,23 +178,23 @@ class PairedLogsTest {
   }
 
   @Test
-  void aDirectoryThatNeverWasInAClusterBeginsOne() throws Exception {
-    AtomixLog log = alone("pair-1", "a", 1, true);
+  void forcingNewClusterWorksWithEmptyDirectory() throws Exception {
+    AtomixLog log = startSingleMember("pair-1", "a", 1, true);
     propose(log, "first");
     assertThat(names(log)).containsExactly("a");
   }
 
   /** Members would look names up for a stranger, or take themselves for it. */
   @Test
-  void whoHasNoAddressIsNotHeard() throws Exception {
-    AtomixLog log = alone("pair-1", "a", 1, false);
+  void rejectsJoinRequestWithoutUsableIpAddress() throws Exception {
+    AtomixLog log = startSingleMember("pair-1", "a", 1, false);
     for (String host : List.of("0.0.0.0", "::", "example.org", "a b")) {
       Introduction who =
           new Introduction(Optional.empty(), "x", new MemberAddress(host, 7777, false));
       assertThatExceptionOfType(IOException.class)
           .isThrownBy(
               () ->
-                  io.ssyncd.log.atomix.net.Visit.ask(
+                  io.ssyncd.log.atomix.net.JoinConnection.sendJoinRequest(
                       "x",
                       java.net.InetAddress.getByName(network.address(2)),
                       new InetSocketAddress(network.address(1), LoopbackNetwork.PORT),
@@ -204,7 +205,7 @@ class PairedLogsTest {
   }
 
   @Test
-  void introductionsOfHostileBytesAreRefused() {
+  void rejectsMalformedJoinMessages() {
     for (byte[] bytes :
         new byte[][] {{}, {9}, {1, 1}, {1, 0, 5, 'a'}, {1, 2, 1, 'a', 1, 'b'}, new byte[5000]}) {
       assertThatExceptionOfType(IllegalArgumentException.class)

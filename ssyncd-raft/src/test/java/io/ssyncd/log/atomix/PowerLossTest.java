@@ -7,7 +7,7 @@ import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.session.Drawn;
+import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -35,11 +35,11 @@ class PowerLossTest {
 
   @TempDir Path directory;
 
-  private final Network network = new Network();
+  private final FaultyNetwork network = new FaultyNetwork();
   private final Map<String, ShadowDisk> disks = new ConcurrentHashMap<>();
 
   /** Copies the log's files when they are synced, and nothing after the power is gone. */
-  private static final class ShadowDisk implements Syncer.Disk {
+  private static final class ShadowDisk implements LogSyncer.Disk {
     private final Path live;
     private final Path shadow;
     private final SegmentDisk disk;
@@ -125,7 +125,7 @@ class PowerLossTest {
       String entry = "round " + round + " entry " + i;
       var unused =
           leader
-              .proposal(entry)
+              .proposeAsync(entry)
               .thenAccept(done -> acknowledged.add(entry))
               .whenComplete((done, error) -> answered.incrementAndGet());
     }
@@ -156,15 +156,15 @@ class PowerLossTest {
 
   @Tag("long")
   @Test
-  void nothingAcknowledgedIsLostWithThePowerOfAllMembers() throws Exception {
-    long seed = Drawn.seedOfThisRun();
+  void acknowledgedEntriesSurvivePowerLossOfAllMembers() throws Exception {
+    long seed = RandomRecords.seedOfThisRun();
     Random random = new Random(seed);
     List<String> acknowledged = new CopyOnWriteArrayList<>();
     try (LogCluster cluster = cluster(true)) {
       for (int round = 0; round < ROUNDS; round++) {
         cluster.startAll();
         begin(cluster, "begin of round " + round);
-        cluster.awaitEqual();
+        cluster.awaitConvergence();
         for (Node node : cluster.all()) {
           assertThat(node.machine().entries())
               .as("seed %d, %s in round %d", seed, node.name(), round)
@@ -178,14 +178,14 @@ class PowerLossTest {
 
   /** The rig does lose what was not synced. */
   @Test
-  void withoutASyncItIsLost() throws Exception {
+  void powerLossDropsEntriesThatWereNotSynced() throws Exception {
     try (LogCluster cluster = cluster(false).startAll()) {
       List<String> acknowledged = lose(cluster, 0, 10);
       assertThat(acknowledged).isNotEmpty();
       restore(cluster);
       cluster.startAll();
       begin(cluster, "begin");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.leader().machine().entries()).doesNotContainAnyElementsOf(acknowledged);
     }
   }

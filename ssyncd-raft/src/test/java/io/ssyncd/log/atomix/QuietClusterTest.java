@@ -17,7 +17,7 @@ class QuietClusterTest {
   @TempDir Path directory;
 
   @Test
-  void aClusterWhereNobodyProposesGoesOnCommitting() throws Exception {
+  void idleClusterKeepsCommittingKeepAlives() throws Exception {
     try (LogCluster cluster =
         new LogCluster(
                 directory,
@@ -27,7 +27,7 @@ class QuietClusterTest {
             .startAll()) {
       long before = cluster.leader().log().status().commitIndex();
       await()
-          .atMost(LogCluster.PATIENCE)
+          .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
                   cluster.all().stream()

@@ -16,11 +16,11 @@ import org.junit.jupiter.api.Test;
 
 class RaftTypesTest {
   private static final int ABOVE_ALL = 2000;
-  private static final String NEVER_SENT = " by io.ssyncd.log.atomix.RaftTypes$NeverSent";
+  private static final String NEVER_SENT = " by io.ssyncd.log.atomix.RaftTypes$RejectingSerializer";
 
   /** Atomix' own lists can be loaded where these packages are open, so in a JVM of their own. */
   @Test
-  void theNumbersAreThoseOfAtomix() throws Exception {
+  void kryoRegistrationIdsMatchAtomix() throws Exception {
     Process atomix =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),

@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.session.Drawn;
+import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +31,8 @@ class RandomFaultsTest {
             "mvn -B -ntp -pl ssyncd-raft -Dtest=RandomFaultsTest#%s%s -Dssyncd.seed=%d"
                 + " -Dssyncd.random.steps=%d test",
             test, test.equals("everyday") ? "" : " -Dssyncd.tests=all", seed, steps);
-    try (RandomRun run = new RandomRun(directory, members, Drawn.dense(KEYS, seed), replay)) {
+    try (RandomFaultRun run =
+        new RandomFaultRun(directory, members, RandomRecords.dense(KEYS, seed), replay)) {
       run.run(steps);
     }
   }
@@ -49,13 +50,13 @@ class RandomFaultsTest {
   @Test
   @Tag("share-3")
   void threeMembersForMinutes() throws Exception {
-    run(directory, 3, steps(1500), Drawn.seedOfThisRun(), "threeMembersForMinutes");
+    run(directory, 3, steps(1500), RandomRecords.seedOfThisRun(), "threeMembersForMinutes");
   }
 
   @Test
   @Tag("share-3")
   void fiveMembersForMinutes() throws Exception {
-    run(directory, 5, steps(1500), Drawn.seedOfThisRun(), "fiveMembersForMinutes");
+    run(directory, 5, steps(1500), RandomRecords.seedOfThisRun(), "fiveMembersForMinutes");
   }
 
   /**
@@ -63,10 +64,10 @@ class RandomFaultsTest {
    */
   @Test
   @Tag("soak")
-  void forAsLongAsYouLike() throws Exception {
+  void invariantsHoldDuringSoakRun() throws Exception {
     long end =
         System.nanoTime() + Duration.ofMinutes(Long.getLong("ssyncd.random.minutes", 30)).toNanos();
-    long seed = Drawn.seedOfThisRun();
+    long seed = RandomRecords.seedOfThisRun();
     for (int round = 0; System.nanoTime() < end; round++) {
       Path here = Files.createDirectory(directory.resolve("round" + round));
       boolean five = round % 3 == 2;

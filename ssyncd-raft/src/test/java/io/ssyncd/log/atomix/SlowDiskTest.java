@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.net.Reach;
+import io.ssyncd.log.atomix.net.PartitionFilter;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ class SlowDiskTest {
   @TempDir Path directory;
   private final Map<String, SlowDisk> disks = new ConcurrentHashMap<>();
 
-  private static final class SlowDisk implements Syncer.Disk {
+  private static final class SlowDisk implements LogSyncer.Disk {
     final AtomicInteger syncs = new AtomicInteger();
     volatile boolean slow;
 
@@ -48,14 +48,14 @@ class SlowDiskTest {
 
   private AtomixLog create(LogConfig config) {
     SlowDisk disk = disks.computeIfAbsent(config.member(), name -> new SlowDisk());
-    return new AtomixLog(config, AtomixLogTest.SMALL, Reach.ALL, disk);
+    return new AtomixLog(config, AtomixLogTest.SMALL, PartitionFilter.ALLOW_ALL, disk);
   }
 
   /**
    * Counted in its syncs and not by a clock: the majority is through before it has made as many.
    */
   @Test
-  void aFollowerWithASlowDiskIsNotWaitedFor() throws Exception {
+  void slowFollowerDiskDoesNotDelayCommits() throws Exception {
     try (LogCluster cluster = cluster()) {
       Node leader = cluster.leader();
       leader.propose("before");
@@ -65,7 +65,7 @@ class SlowDiskTest {
       List<String> proposed = propose(leader);
       assertThat(disk.syncs.get() - before).isLessThan(ENTRIES / 2);
 
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.leader()).isSameAs(leader);
       assertThat(leader.machine().entries()).containsSubsequence(proposed);
     }
@@ -73,21 +73,22 @@ class SlowDiskTest {
 
   @Tag("long")
   @Test
-  void aLeaderWithASlowDiskStaysCorrect() throws Exception {
+  void leaderWithSlowDiskLosesNoEntries() throws Exception {
     try (LogCluster cluster = cluster()) {
       Node leader = cluster.leader();
       leader.propose("before");
       disks.get(leader.name()).slow = true;
       List<String> proposed = propose(leader);
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
 
       cluster.kill(leader.name());
-      Node heir = cluster.leader();
+      Node successor = cluster.leader();
       await()
-          .atMost(LogCluster.PATIENCE)
-          .untilAsserted(() -> assertThat(heir.machine().entries()).containsSubsequence(proposed));
+          .atMost(LogCluster.TIMEOUT)
+          .untilAsserted(
+              () -> assertThat(successor.machine().entries()).containsSubsequence(proposed));
       cluster.start(leader.name());
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
     }
   }
 

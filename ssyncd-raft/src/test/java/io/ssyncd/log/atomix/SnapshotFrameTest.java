@@ -35,14 +35,14 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void whatIsWrittenIsRead() throws Exception {
+  void contentSurvivesWriteReadRoundTrip() throws Exception {
     for (int length : new int[] {0, 1, 65_535, 65_536, 65_537, 300_000}) {
       assertThat(read(frame(random(length)))).isEqualTo(random(length));
     }
   }
 
   @Test
-  void aCutIsFoundWhereverItIs() {
+  void detectsTruncationAtAnyOffset() {
     byte[] whole = frame(random(150_000));
     for (int length = 0; length < whole.length; length += 997) {
       byte[] cut = java.util.Arrays.copyOf(whole, length);
@@ -51,7 +51,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void aFlippedBitIsFoundWhereverItIs() {
+  void detectsFlippedBitAtAnyOffset() {
     byte[] whole = frame(random(70_000));
     for (int at = 16; at < whole.length; at += 311) {
       byte[] flipped = whole.clone();
@@ -61,7 +61,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void whatFollowsTheReadersOwnEndIsVerifiedToo() throws Exception {
+  void drainVerifiesChecksumOfUnreadBytes() throws Exception {
     byte[] whole = frame(random(100_000));
     whole[whole.length - 20] ^= 1;
     HeapBuffer buffer = HeapBuffer.wrap(whole);

@@ -25,7 +25,7 @@ class TlsClusterTest {
   }
 
   @Test
-  void membersOnTlsAgreeAndSurviveTheirLeader() throws Exception {
+  void tlsClusterReplicatesAndSurvivesLeaderCrash() throws Exception {
     try (LogCluster cluster =
         new LogCluster(dir, 3, TlsClusterTest::secured, log -> ((AtomixLog) log).abort())) {
       LogCluster.Node first = cluster.startAll().leader();
@@ -33,18 +33,18 @@ class TlsClusterTest {
         first.propose("entry " + i);
       }
       cluster.followers().get(0).propose("from a follower");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
 
       cluster.kill(first.name());
       cluster.leader().propose("after the leader's death");
       cluster.start(first.name());
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.all()).allSatisfy(node -> assertThat(node.log().warnings()).isEmpty());
     }
   }
 
   @Test
-  void aFileThatCannotBeUsedRefusesTheStart() throws Exception {
+  void refusesToStartWithCertificateOfAnotherMember() throws Exception {
     try (LogCluster cluster = new LogCluster(dir, 3, TlsClusterTest::secured, log -> {})) {
       LogConfig config = cluster.config("m1").withTls(TestCertificates.of("contract", "m2"));
       assertThatThrownBy(() -> new AtomixLog(config).start(null, null))

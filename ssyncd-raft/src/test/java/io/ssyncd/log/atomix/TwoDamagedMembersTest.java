@@ -47,7 +47,7 @@ class TwoDamagedMembersTest {
   }
 
   @Test
-  void trap8_nothingIsLostWhenTwoOfThreeAreDamaged() throws Exception {
+  void losesNoEntriesWhenTwoOfThreeLogsAreDamaged() throws Exception {
     try (LogCluster cluster =
         new LogCluster(
                 directory,
@@ -58,7 +58,7 @@ class TwoDamagedMembersTest {
       for (int i = 0; i < ENTRIES; i++) {
         cluster.leader().propose("entry " + i);
       }
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
       for (String member : List.of("m1", "m2")) {
         flip(member);
@@ -74,9 +74,9 @@ class TwoDamagedMembersTest {
       }
       // Two of three are empty: they form no cluster of their own while the third has a log.
       cluster.leader();
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       cluster.leader().propose("after");
-      cluster.awaitEqual();
+      cluster.awaitConvergence();
       assertThat(cluster.node("m1").machine().entries()).hasSize(ENTRIES + 1);
     }
   }

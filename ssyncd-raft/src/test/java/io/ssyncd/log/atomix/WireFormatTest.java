@@ -28,7 +28,7 @@ import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
 import io.atomix.protocols.raft.storage.log.entry.ConfigurationEntry;
 import io.atomix.protocols.raft.storage.log.entry.InitializeEntry;
 import io.atomix.utils.serializer.Serializer;
-import io.ssyncd.session.Allocated;
+import io.ssyncd.session.ThreadAllocations;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -48,18 +48,20 @@ class WireFormatTest {
           new byte[] {8, 0, 0, 0});
 
   /** A hundredth of what a message takes that believes them. */
-  private static final long MODEST = 4 << 20;
+  private static final long MAX_ALLOCATED_BYTES = 4 << 20;
 
   private final Serializer serializer = WireFormat.serializer();
 
   /** Classes are loaded by the first that reads, and by the first that is refused. */
   @BeforeEach
-  void readsHaveBeen() {
-    long unused = taken(serializer.encode("a")) + taken(new byte[] {-1, -1, -1, -1});
+  void warmUpSerializer() {
+    long unused =
+        bytesAllocatedByDecode(serializer.encode("a"))
+            + bytesAllocatedByDecode(new byte[] {-1, -1, -1, -1});
   }
 
   @Test
-  void trap9_transfersCanBeWritten() {
+  void serializesLeadershipTransferMessages() {
     TransferRequest request = TransferRequest.builder().withMember(MemberId.from("m2")).build();
     TransferRequest read = serializer.decode(serializer.encode(request));
     assertThat(read.member()).isEqualTo(MemberId.from("m2"));
@@ -75,8 +77,9 @@ class WireFormatTest {
         .withMemberId(MemberId.from("m1"))
         .withServiceName(service)
         .withServiceType(
-            new TableType(
-                new Replica(null, new AppliedIndex(Runnable::run), null, new Halt(w -> {}))))
+            new StateMachineServiceType(
+                new StateMachineAdapter(
+                    null, new AppliedIndex(Runnable::run), null, new FatalErrorHandler(w -> {}))))
         .withServiceConfig(config)
         .withReadConsistency(ReadConsistency.SEQUENTIAL)
         .withMinTimeout(1)
@@ -86,10 +89,17 @@ class WireFormatTest {
 
   /** What a session names beside that is read by Atomix, when it is applied. */
   @Test
-  void sessionsAreOfTheOneServiceAndConfigureNothing() {
-    assertThat(TableType.has(session("table", TableType.CONFIG))).isTrue();
-    assertThat(TableType.has(session("chair", TableType.CONFIG))).isFalse();
-    assertThat(TableType.has(session("table", HUGE.get(0)))).isFalse();
+  void acceptsClientSessionsOnlyForKnownServiceAndConfig() {
+    assertThat(
+            StateMachineServiceType.isValidSessionRequest(
+                session("table", StateMachineServiceType.CONFIG)))
+        .isTrue();
+    assertThat(
+            StateMachineServiceType.isValidSessionRequest(
+                session("chair", StateMachineServiceType.CONFIG)))
+        .isFalse();
+    assertThat(StateMachineServiceType.isValidSessionRequest(session("table", HUGE.get(0))))
+        .isFalse();
   }
 
   private static PrimitiveOperation operation(int bytes) {
@@ -110,7 +120,7 @@ class WireFormatTest {
   }
 
   @Test
-  void whatIsWrittenIsRead() {
+  void messagesSurviveEncodeDecodeRoundTrip() {
     for (Object message : messages()) {
       Object read = serializer.decode(serializer.encode(message));
       assertThat(read)
@@ -121,14 +131,16 @@ class WireFormatTest {
   }
 
   @Test
-  void aLengthThatTheMessageCannotHoldTakesNoMemory() {
+  void corruptLengthFieldDoesNotCauseLargeAllocation() {
     for (Object message : messages()) {
       byte[] good = serializer.encode(message);
       for (int at = 1; at < good.length; at++) {
         for (byte[] length : HUGE) {
           byte[] bad = good.clone();
           System.arraycopy(length, 0, bad, at, Math.min(length.length, bad.length - at));
-          assertThat(taken(bad)).as("%s, changed at %s", message, at).isLessThan(MODEST);
+          assertThat(bytesAllocatedByDecode(bad))
+              .as("%s, changed at %s", message, at)
+              .isLessThan(MAX_ALLOCATED_BYTES);
         }
       }
     }
@@ -136,7 +148,7 @@ class WireFormatTest {
 
   /** Each list claims to have as many elements as there are bytes behind it. */
   @Test
-  void listsWithinListsHaveOneMessageTogether() {
+  void nestedListsShareOneAllocationLimit() {
     byte[] empty = serializer.encode(new ArrayList<>());
     ByteBuffer nested = ByteBuffer.allocate(400_000);
     while (nested.remaining() > empty.length + 2) {
@@ -149,14 +161,14 @@ class WireFormatTest {
     }
     assertThat(catchThrowable(() -> serializer.decode(nested.array())))
         .isInstanceOf(KryoException.class);
-    assertThat(taken(nested.array())).isLessThan(MODEST);
+    assertThat(bytesAllocatedByDecode(nested.array())).isLessThan(MAX_ALLOCATED_BYTES);
   }
 
   /** What reading this takes, be it refused or understood as something else. */
-  private long taken(byte[] message) {
-    long before = Allocated.bytes();
+  private long bytesAllocatedByDecode(byte[] message) {
+    long before = ThreadAllocations.bytes();
     Throwable refusal = catchThrowable(() -> serializer.decode(message));
-    long after = Allocated.bytes();
+    long after = ThreadAllocations.bytes();
     assertThat(refusal instanceof Error).as("%s", refusal).isFalse();
     return after - before;
   }

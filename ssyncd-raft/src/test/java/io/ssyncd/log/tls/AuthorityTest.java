@@ -13,7 +13,7 @@ class AuthorityTest {
   @TempDir Path dir;
 
   @Test
-  void itMakesCertificatesAtTwoTimesAndOverwritesNothing() throws Exception {
+  void issuesCertificatesAfterReopeningAndNeverOverwritesFiles() throws Exception {
     Path home = dir.resolve("tls");
     Authority.create(home, "prod_x").issue("lb1", 30, home);
     Authority again = Authority.open(home);
@@ -49,7 +49,7 @@ class AuthorityTest {
   }
 
   @Test
-  void aDirectoryWithoutAnAuthorityIsNamed() {
+  void openReportsMissingCaCertificate() {
     assertThatIOException()
         .isThrownBy(() -> Authority.open(dir))
         .withMessageContaining(dir.resolve("ca.crt") + " does not exist");

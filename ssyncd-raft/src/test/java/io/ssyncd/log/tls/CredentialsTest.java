@@ -38,7 +38,7 @@ class CredentialsTest {
   }
 
   @Test
-  void whatTheAuthorityMakesIsFine() throws Exception {
+  void loadsCredentialsIssuedByOwnCa() throws Exception {
     Credentials credentials = Credentials.load(files(), LB1);
 
     assertThat(files().exposure()).isEmpty();
@@ -52,7 +52,7 @@ class CredentialsTest {
   }
 
   @Test
-  void aFileThatIsNotThereIsNamed() throws IOException {
+  void errorNamesMissingFile() throws IOException {
     TlsFiles files = files();
     Files.delete(files.key());
     refused(files, LB1, Part.KEY, files.key() + ": the file does not exist");
@@ -64,7 +64,7 @@ class CredentialsTest {
   }
 
   @Test
-  void aFileThatHoldsSomethingElseIsNamed() throws IOException {
+  void errorNamesFileWithInvalidContent() throws IOException {
     TlsFiles files = files();
     Files.writeString(
         files.key(), "-----BEGIN PRIVATE KEY-----\nsecret!\n-----END PRIVATE KEY-----");
@@ -80,7 +80,7 @@ class CredentialsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-  void filesThatWindowsSavedAreReadLikeCleanOnes(String charset) throws Exception {
+  void readsFilesWithByteOrderMarkAndCrlf(String charset) throws Exception {
     TlsFiles files = files();
     for (Path file : List.of(files.certificate(), files.key(), files.ca())) {
       String text = "\ufeff" + Files.readString(file).replace("\n", "\r\n");
@@ -90,7 +90,7 @@ class CredentialsTest {
   }
 
   @Test
-  void anEncryptedKeyIsRefusedWithWhatToDo() throws IOException {
+  void rejectsEncryptedKeyWithConversionHint() throws IOException {
     TlsFiles files = files();
     Files.writeString(
         files.key(), Files.readString(files.key()).replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY"));
@@ -129,7 +129,7 @@ class CredentialsTest {
   }
 
   @Test
-  void aMembersCertificateIsNoAuthority() {
+  void rejectsMemberCertificateUsedAsCa() {
     TlsFiles own = files();
     refused(
         new TlsFiles(own.certificate(), own.key(), own.certificate()),
@@ -139,7 +139,7 @@ class CredentialsTest {
   }
 
   @Test
-  void anAuthoritysCertificateIsNoMembers() throws IOException {
+  void rejectsCaCertificateUsedAsMemberCertificate() throws IOException {
     TlsFiles own = files();
     TlsFiles wrong = new TlsFiles(own.ca(), own.ca().resolveSibling("other.key"), own.ca());
     Files.copy(TestCertificates.of("test", "lb1").ca().resolveSibling(Authority.KEY), wrong.key());
@@ -147,31 +147,31 @@ class CredentialsTest {
   }
 
   @Test
-  void expiredAndTooEarlyAreTold() {
+  void rejectsExpiredAndNotYetValidCertificates() {
     refused(
-        TestCertificates.lasting("test", "lb1", "-10d", 5),
+        TestCertificates.withValidity("test", "lb1", "-10d", 5),
         LB1,
         Part.CERTIFICATE,
         "the certificate of ssyncd://test/lb1 has expired");
     refused(
-        TestCertificates.lasting("test", "lb1", "+5d", 5),
+        TestCertificates.withValidity("test", "lb1", "+5d", 5),
         LB1,
         Part.CERTIFICATE,
         "is not valid yet");
   }
 
   @Test
-  void aKeyThatEverybodyCanReadIsAWarning() throws Exception {
+  void warnsAboutWorldReadableKey() throws Exception {
     TlsFiles files = files();
     Files.setPosixFilePermissions(files.key(), PosixFilePermissions.fromString("rw-r--r--"));
     assertThat(files.exposure().orElseThrow()).contains("chmod 600 " + files.key());
   }
 
   @Test
-  void aKeyInTheFormOfItsOwnAlgorithmIsReadToo() throws Exception {
+  void readsEcKeyInSec1Format() throws Exception {
     TlsFiles files = files();
     var publicKey = Credentials.load(files, LB1).chain().get(0).getPublicKey();
-    PrivateKey key = Pem.privateKey(Files.readAllBytes(files.key()), publicKey);
+    PrivateKey key = Pem.parsePrivateKey(Files.readAllBytes(files.key()), publicKey);
     // Within PKCS#8 of a P-256 key the last field is an octet string that holds the SEC 1 form.
     byte[] pkcs8 = key.getEncoded();
     int begin = 2 + 3 + 2 + pkcs8[6] + 2;
@@ -179,13 +179,13 @@ class CredentialsTest {
     Files.writeString(
         files.key(),
         "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
-            + Pem.text("EC PRIVATE KEY", Arrays.copyOfRange(pkcs8, begin, pkcs8.length)));
+            + Pem.encode("EC PRIVATE KEY", Arrays.copyOfRange(pkcs8, begin, pkcs8.length)));
 
     assertThat(Credentials.load(files, LB1).key()).isEqualTo(key);
   }
 
   @Test
-  void anRsaKeyInItsOwnFormIsReadToo() throws Exception {
+  void readsRsaKeyInPkcs1Format() throws Exception {
     KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
     generator.initialize(2048);
     var pair = generator.generateKeyPair();
@@ -193,10 +193,10 @@ class CredentialsTest {
     // Sequence, version, algorithm of 15 bytes, octet string with a length of two bytes.
     int begin = 4 + 3 + 15 + 4;
     byte[] pem =
-        Pem.text("RSA PRIVATE KEY", Arrays.copyOfRange(pkcs8, begin, pkcs8.length))
+        Pem.encode("RSA PRIVATE KEY", Arrays.copyOfRange(pkcs8, begin, pkcs8.length))
             .getBytes(java.nio.charset.StandardCharsets.US_ASCII);
 
-    assertThat(Pem.privateKey(pem, pair.getPublic())).isEqualTo(pair.getPrivate());
+    assertThat(Pem.parsePrivateKey(pem, pair.getPublic())).isEqualTo(pair.getPrivate());
   }
 
   @Test

@@ -30,7 +30,7 @@ public final class TestCertificates {
   }
 
   /** A new certificate each time, that begins when keytool's {@code start} says. */
-  public static TlsFiles lasting(String cluster, String member, String start, int days) {
+  public static TlsFiles withValidity(String cluster, String member, String start, int days) {
     return issue(cluster, cluster, member, days, start, "special-" + System.nanoTime());
   }
 

@@ -14,13 +14,13 @@ class DataDirectoryTest {
   @TempDir Path directory;
 
   @Test
-  void itIsMadeAndLockedAndRemembersWhoseItIs() throws Exception {
+  void openCreatesAndLocksTheDirectory() throws Exception {
     Path made = directory.resolve("a/b");
     try (DataDirectory first = DataDirectory.open(made, "prod", "lb1", false)) {
-      assertThat(first.currentAtMs()).isEmpty();
-      first.keepCurrent(System.currentTimeMillis(), 7);
-      assertThat(first.currentAtMs()).isPresent();
-      assertThat(first.currentIndex()).isEqualTo(7);
+      assertThat(first.readUpToDateAtMs()).isEmpty();
+      first.saveFreshness(System.currentTimeMillis(), 7);
+      assertThat(first.readUpToDateAtMs()).isPresent();
+      assertThat(first.readUpToDateIndex()).isEqualTo(7);
       assertThatExceptionOfType(LogRefusedException.class)
           .isThrownBy(() -> DataDirectory.open(made, "prod", "lb1", false))
           .withMessageContaining(made.toString())
@@ -30,7 +30,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void anOpenOneIsClosedUnlessItIsAnothers() throws Exception {
+  void openRestrictsPermissionsUnlessAnotherMemberOwnsTheDirectory() throws Exception {
     Path log = Files.createDirectory(directory.resolve("log"));
     DataDirectory.open(directory, "prod", "lb1", false).close();
     for (Path open : new Path[] {directory, log, directory.resolve("identity")}) {
@@ -47,23 +47,23 @@ class DataDirectoryTest {
   }
 
   @Test
-  void whenItIsRemovedUnderARunningNode_thatIsSaid() throws Exception {
+  void warnsWhenTheDirectoryIsRemovedWhileOpen() throws Exception {
     Path made = directory.resolve("data");
     try (DataDirectory opened = DataDirectory.open(made, "prod", "lb1", false)) {
-      opened.keepCurrent(1, 7);
+      opened.saveFreshness(1, 7);
       assertThat(opened.warning()).isNull();
       Files.move(made, directory.resolve("away"));
-      opened.keepCurrent(1, 7);
+      opened.saveFreshness(1, 7);
       assertThat(opened.warning()).extracting("code").isEqualTo("data-directory-gone");
       Files.createDirectory(made);
       Files.writeString(made.resolve("lock"), "another's");
-      opened.keepCurrent(1, 7);
+      opened.saveFreshness(1, 7);
       assertThat(opened.warning()).extracting("text").asString().contains(made.toString());
     }
   }
 
   @Test
-  void anotherMembersIsRefusedWithWhatToDo() throws Exception {
+  void rejectsTheDirectoryOfAnotherMemberOrCluster() throws Exception {
     DataDirectory.open(directory, "prod", "lb1", false).close();
     for (String[] other : new String[][] {{"prod", "lb2"}, {"test", "lb1"}}) {
       assertThatExceptionOfType(LogRefusedException.class)
@@ -76,7 +76,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void aFileIsRefused() throws IOException {
+  void rejectsARegularFileAsDataDirectory() throws IOException {
     Path file = Files.writeString(directory.resolve("file"), "x");
     assertThatExceptionOfType(LogRefusedException.class)
         .isThrownBy(() -> DataDirectory.open(file, "prod", "lb1", false))
@@ -88,7 +88,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void garbageAsIdentityIsRefused() throws IOException {
+  void rejectsACorruptIdentityFile() throws IOException {
     Files.write(directory.resolve("identity"), new byte[] {(byte) 0xff, (byte) 0xfe, 0});
     assertThatExceptionOfType(LogRefusedException.class)
         .isThrownBy(() -> DataDirectory.open(directory, "prod", "lb1", false))

@@ -19,21 +19,21 @@ class LeaderTermTest {
   @TempDir Path directory;
 
   @Test
-  void theFenceFallsWithTheLeaseAndForGoodWithTheReign() {
+  void fenceHoldsOnlyWhileTheLeaseIsValidAndTheTermHasNotEnded() {
     LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime() + Duration.ofSeconds(60).toNanos());
     assertThat(leaderTerm.holds()).isTrue();
-    leaderTerm.renew(System.nanoTime() - 1);
+    leaderTerm.renewLease(System.nanoTime() - 1);
     assertThat(leaderTerm.holds()).isFalse();
-    leaderTerm.renew(System.nanoTime() + Duration.ofSeconds(60).toNanos());
+    leaderTerm.renewLease(System.nanoTime() + Duration.ofSeconds(60).toNanos());
     assertThat(leaderTerm.holds()).isTrue();
     leaderTerm.end();
     assertThat(leaderTerm.holds()).isFalse();
-    leaderTerm.renew(System.nanoTime() + Duration.ofSeconds(60).toNanos());
+    leaderTerm.renewLease(System.nanoTime() + Duration.ofSeconds(60).toNanos());
     assertThat(leaderTerm.holds()).isFalse();
   }
 
   @Test
-  void theLeaseIsRenewedWhileAMajorityAnswers() {
+  void leaseIsRenewedWhileAQuorumResponds() {
     try (LoopbackCluster cluster = new LoopbackCluster(directory, "a");
         NodeLoop loop = new NodeLoop("node")) {
       LeaseKeeper keeper = new LeaseKeeper(cluster.log("a"), loop, Duration.ofSeconds(60));
@@ -48,11 +48,11 @@ class LeaderTermTest {
   }
 
   @Test
-  void aProcessThatStoodStillAsksTheClusterBeforeItWritesOn() throws Exception {
+  void pausedProcessConfirmsLeadershipBeforeRenewingTheLease() throws Exception {
     try (LoopbackCluster cluster = new LoopbackCluster(directory, "a", "b");
         NodeLoop loop = new NodeLoop("node")) {
       var log = cluster.log("a");
-      log.start(new io.ssyncd.table.SessionTable(), new Unheard());
+      log.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
       cluster.elect("a");
       // Every tick is later than a lease of nothing, so that each of them doubts.
       LeaseKeeper keeper = new LeaseKeeper(log, loop, Duration.ZERO);
@@ -70,7 +70,7 @@ class LeaderTermTest {
         assertThat(leaderTerm.holds()).isFalse();
       }
       var other = cluster.log("b");
-      other.start(new io.ssyncd.table.SessionTable(), new Unheard());
+      other.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
       await()
           .atMost(TestCluster.PATIENCE)
           .pollInterval(Duration.ofMillis(5))
@@ -82,7 +82,7 @@ class LeaderTermTest {
     }
   }
 
-  private static final class Unheard implements io.ssyncd.log.LogListener {
+  private static final class NoOpLogListener implements io.ssyncd.log.LogListener {
     @Override
     public void roleChanged(Role role, long term) {}
 

@@ -9,10 +9,10 @@ import org.junit.jupiter.api.Test;
 
 class NodeLoopTest {
   @Test
-  void aTickThatFailsWithAnErrorIsNotTheLastOne() {
+  void periodicTaskKeepsRunningAfterThrowingAnError() {
     AtomicInteger ticks = new AtomicInteger();
     try (NodeLoop loop = new NodeLoop("ssyncd-test")) {
-      loop.every(
+      loop.scheduleRepeating(
           Duration.ofMillis(1),
           () -> {
             ticks.incrementAndGet();

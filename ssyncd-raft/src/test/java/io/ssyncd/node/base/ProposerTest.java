@@ -39,7 +39,7 @@ class ProposerTest {
   void make() {
     cluster = new LoopbackCluster(directory, "a");
     LoopbackLog log = cluster.log("a");
-    log.start(table, new Unheard());
+    log.start(table, new NoOpLogListener());
     cluster.elect("a");
     proposer = new Proposer(log, table, TestCluster.gate(log, table), timer, TestCluster.tuning());
   }
@@ -57,9 +57,9 @@ class ProposerTest {
   }
 
   @Test
-  void theSameEntryIsProposedUntilTheLogAnswers() throws Exception {
+  void retriesTheSameEntryUntilTheLogResponds() throws Exception {
     cluster.loseProposals("a", 2);
-    cluster.loseAnswers("a", 1);
+    cluster.dropResponses("a", 1);
     byte[] entry = start("f1");
     assertThat(proposer.commit(entry, PATIENCE).outcome()).isEqualTo(Outcome.DUPLICATE);
     assertThat(cluster.entries()).containsExactly(entry, entry);
@@ -67,7 +67,7 @@ class ProposerTest {
   }
 
   @Test
-  void whoeverWaitedLongEnoughHearsThatItMayBeCommittedLater() {
+  void timeoutMessageSaysTheEntryMayStillCommit() {
     cluster.hold("a");
     assertThatExceptionOfType(LogUnavailableException.class)
         .isThrownBy(() -> proposer.commit(start("f1"), Duration.ofMillis(20)))
@@ -77,7 +77,7 @@ class ProposerTest {
   }
 
   @Test
-  void whatIsWantedNoMoreIsNotProposedAgain() throws Exception {
+  void cancelledProposalIsNotRetried() throws Exception {
     cluster.loseProposals("a", 3);
     AtomicInteger asked = new AtomicInteger();
     CompletableFuture<?> open =
@@ -90,7 +90,7 @@ class ProposerTest {
   }
 
   @Test
-  void whatCannotBeCommittedFailsAtOnce() {
+  void oversizedEntryFailsImmediately() {
     CompletableFuture<?> tooLarge =
         proposer.propose(new byte[proposer.maxEntryBytes() + 1], PATIENCE);
     assertThat(tooLarge)
@@ -101,7 +101,7 @@ class ProposerTest {
 
   /** A restore or a purge went on trying for half a minute. */
   @Test
-  void aNodeThatClosesKeepsNobodyWaiting() throws Exception {
+  void closeFailsPendingAndNewProposals() throws Exception {
     cluster.hold("a");
     CompletableFuture<?> waits = proposer.propose(start("f1"), PATIENCE);
     proposer.close();
@@ -112,10 +112,10 @@ class ProposerTest {
           .withCauseInstanceOf(LogUnavailableException.class)
           .withMessageContaining("shutting down");
     }
-    assertThat(cluster.heldBy("a")).isEqualTo(1);
+    assertThat(cluster.heldProposalCount("a")).isEqualTo(1);
   }
 
-  private static final class Unheard implements LogListener {
+  private static final class NoOpLogListener implements LogListener {
     @Override
     public void roleChanged(Role role, long term) {}
 

@@ -14,59 +14,59 @@ class CpuBudgetTest {
   private static final long SECOND = 1000 * MS;
 
   @Test
-  void whoTookTimeWaitsUntilItIsASmallEnoughPart() {
+  void blocksUntilCpuUsageFallsToTheAllowedShare() {
     CpuBudget budget = new CpuBudget(10);
     long now = System.nanoTime();
-    assertThat(budget.isFree(now)).isTrue();
-    budget.spent(100 * MS, now);
-    assertThat(budget.isFree(now + 899 * MS)).isFalse();
-    assertThat(budget.isFree(now + 900 * MS)).isTrue();
+    assertThat(budget.isAvailable(now)).isTrue();
+    budget.recordUsage(100 * MS, now);
+    assertThat(budget.isAvailable(now + 899 * MS)).isFalse();
+    assertThat(budget.isAvailable(now + 900 * MS)).isTrue();
   }
 
   @Test
-  void twoAtOnceWaitForBoth() {
+  void concurrentCostsAddUp() {
     CpuBudget budget = new CpuBudget(50);
     long now = System.nanoTime();
-    budget.spent(SECOND, now);
-    budget.spent(SECOND, now);
-    assertThat(budget.isFree(now + 1999 * MS)).isFalse();
-    assertThat(budget.isFree(now + 2000 * MS)).isTrue();
+    budget.recordUsage(SECOND, now);
+    budget.recordUsage(SECOND, now);
+    assertThat(budget.isAvailable(now + 1999 * MS)).isFalse();
+    assertThat(budget.isAvailable(now + 2000 * MS)).isTrue();
   }
 
   @Test
-  void theWholeCoreIsNoBound() {
+  void budgetOf100PercentNeverBlocks() {
     CpuBudget budget = new CpuBudget(100);
     long now = System.nanoTime();
-    budget.spent(SECOND, now);
-    assertThat(budget.isFree(now)).isTrue();
+    budget.recordUsage(SECOND, now);
+    assertThat(budget.isAvailable(now)).isTrue();
   }
 
   @Test
-  void theShareIsOfTheLastMinute() {
+  void reportsTheCpuShareOfTheLastMinute() {
     CpuBudget budget = new CpuBudget(10);
     long now = System.nanoTime();
-    budget.spent(3 * SECOND, now);
-    assertThat(budget.share(now)).isEqualTo(0.05);
-    assertThat(budget.share(now + 58 * SECOND)).isEqualTo(0.05);
-    assertThat(budget.share(now + 62 * SECOND)).isZero();
-    budget.spent(SECOND, now + 10_000 * SECOND);
-    assertThat(budget.share(now + 10_000 * SECOND)).isCloseTo(1 / 60.0, within(1e-9));
+    budget.recordUsage(3 * SECOND, now);
+    assertThat(budget.recentUsage(now)).isEqualTo(0.05);
+    assertThat(budget.recentUsage(now + 58 * SECOND)).isEqualTo(0.05);
+    assertThat(budget.recentUsage(now + 62 * SECOND)).isZero();
+    budget.recordUsage(SECOND, now + 10_000 * SECOND);
+    assertThat(budget.recentUsage(now + 10_000 * SECOND)).isCloseTo(1 / 60.0, within(1e-9));
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 10, 75})
-  void whateverThePiecesTakeTheShareIsKept(int percent) {
+  void keepsTheCpuShareForRandomTaskCosts(int percent) {
     Random random = new Random(percent);
     CpuBudget budget = new CpuBudget(percent);
     long begin = System.nanoTime();
     long now = begin;
     long spent = 0;
     while (now - begin < 10_000 * SECOND) {
-      if (budget.isFree(now)) {
+      if (budget.isAvailable(now)) {
         long cost = 1 + random.nextLong(300 * MS);
         now += cost;
         spent += cost;
-        budget.spent(cost, now);
+        budget.recordUsage(cost, now);
       } else {
         now += 7 * MS;
       }

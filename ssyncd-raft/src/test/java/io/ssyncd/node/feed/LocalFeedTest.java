@@ -18,8 +18,8 @@ import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.base.Task;
 import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -63,7 +63,7 @@ class LocalFeedTest {
   }
 
   private void written(boolean whole, ScopeReport... reports) {
-    feed.health().written(this, List.of(reports), whole);
+    feed.health().onWriteCompleted(this, List.of(reports), whole);
   }
 
   private void apply(Entry entry) {
@@ -76,23 +76,23 @@ class LocalFeedTest {
 
   private List<String> warnings() {
     now += MINUTE;
-    feed.review(table, now);
+    feed.recheckHealth(table, now);
     return feed.warnings().stream().map(Warning::code).toList();
   }
 
   @Test
-  void whenNothingIsLeftAsItWas_whatWasRefusedIsNotThereEither() {
+  void partialWriteWarningClearsOnceAllOldRecordsAreDeletedOrUpdated() {
     change(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
     // Its client came again, and has a backend that is up.
     change(new Mutation.Put(session("refused", System.currentTimeMillis() + 60_000)));
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("VERIFIED");
-    assertThat(feed.health().missing()).isNull();
+    assertThat(feed.health().describeMissingRecords()).isNull();
   }
 
   @Test
-  void ofAProcessThatIsGoneNothingIsSaid() {
+  void partialWriteWarningClearsWhenPoundRestarts() {
     pound.restart();
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("IDLE");
@@ -101,7 +101,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void aWriteOfOneTableMendsWhatWasSaidOfItAlone() {
+  void writeOfOneTableClearsOnlyThatTablesWarning() {
     written(true, missing("T", 1), missing("U", 1));
     written(false, missing("U", 0));
     assertThat(warnings()).containsExactly("sink-partial");
@@ -120,20 +120,20 @@ class LocalFeedTest {
   }
 
   @Test
-  void whoeverIsRelievedOfItHasNoFailedWriteToMend() {
-    feed.health().failed(this, "no such file");
+  void forgettingAFailedStateClearsTheWarningButStillRequiresAWrite() {
+    feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
-    feed.health().forget(SinkState.FAILED);
+    feed.health().resetIfInState(SinkState.FAILED);
     assertThat(warnings()).isEmpty();
     assertThat(feed.sink().needsWrite()).isTrue();
   }
 
-  private Task<List<ScopeReport>> write(
+  private CancellableTask<List<ScopeReport>> write(
       LocalFeed to, WriteOrder.Fence fence, FeedWriter.Purpose whom) {
     return to.writer().write(new WriteOrder(table, Set.of(), false, false, fence), whom);
   }
 
-  private Task<List<ScopeReport>> write(FeedWriter.Purpose whom) {
+  private CancellableTask<List<ScopeReport>> write(FeedWriter.Purpose whom) {
     return write(feed, WriteOrder.Fence.NONE, whom);
   }
 
@@ -142,18 +142,18 @@ class LocalFeedTest {
   }
 
   @Test
-  void whileAPromotionWritesNobodyElseSaysHowTheSinkStands() throws Exception {
+  void onlyThePromotionUpdatesTheSinkStateWhileItWrites() throws Exception {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
-    Task<?> operators = write(FeedWriter.Purpose.OPERATOR);
-    Task<?> promotions = write(FeedWriter.Purpose.PROMOTION);
+    CancellableTask<?> operators = write(FeedWriter.Purpose.OPERATOR);
+    CancellableTask<?> promotions = write(FeedWriter.Purpose.PROMOTION);
     assertThat(state()).isEqualTo("WRITING");
-    pound.midGate = second;
+    pound.midWriteGate = second;
     pound.gate = null;
     first.countDown();
     await().atMost(PATIENCE).until(() -> pound.writing.get() == 1);
-    pound.midGate = null;
+    pound.midWriteGate = null;
     second.countDown();
     assertThat(operators.result()).succeedsWithin(PATIENCE);
     assertThat(promotions.result()).succeedsWithin(PATIENCE);
@@ -164,7 +164,7 @@ class LocalFeedTest {
   /** Of a follower's it was not: it was tried again and again, and nobody heard of it. */
   @ParameterizedTest
   @EnumSource
-  void aWriteThatTakesTooLongIsAFailureForWhomeverItIs(FeedWriter.Purpose whom) {
+  void writeTimeoutIsAFailureForEveryRequester(FeedWriter.Purpose whom) {
     LocalFeed hasty =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());
@@ -180,7 +180,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void whatAFenceEndedIsNoFailureOfTheSink() {
+  void fencedWriteRaisesNoSinkFailedWarning() {
     for (FeedWriter.Purpose whom : FeedWriter.Purpose.values()) {
       assertThat(write(feed, () -> false, whom).result())
           .failsWithin(PATIENCE)
@@ -193,7 +193,7 @@ class LocalFeedTest {
 
   /** It is tried again once there is a majority; what an operator writes meanwhile counts. */
   @Test
-  void afterAPromotionsWriteWasFencedTheNextOneSaysHowTheSinkStands() {
+  void writeAfterAFencedPromotionWriteUpdatesTheSinkState() {
     assertThat(write(feed, () -> false, FeedWriter.Purpose.PROMOTION).result())
         .failsWithin(PATIENCE);
     assertThat(state()).isEqualTo("IDLE");
@@ -203,7 +203,7 @@ class LocalFeedTest {
 
   /** All feeds had one count, and the first that failed was the only one that was heard of. */
   @Test
-  void aBugBehindOneFeedHidesNoneBehindAnother() {
+  void unexpectedExceptionIsLoggedOncePerFeed() {
     Logger log = (Logger) LoggerFactory.getLogger(LocalFeed.class);
     ListAppender<ILoggingEvent> said = new ListAppender<>();
     said.start();

@@ -37,16 +37,16 @@ class HistoryScanTest {
 
   private void open(long index) {
     sequence = 0;
-    scan.entry(index, index, new Entry.Open("lb1", UUID.randomUUID()));
+    scan.processEntry(index, index, new Entry.Open("lb1", UUID.randomUUID()));
   }
 
   private void batch(long index, long epoch, Mutation... mutations) {
-    scan.entry(index, index, new Entry.Batch("lb1", epoch, ++sequence, List.of(mutations)));
+    scan.processEntry(index, index, new Entry.Batch("lb1", epoch, ++sequence, List.of(mutations)));
   }
 
   private RecordHistory only() {
-    assertThat(scan.end()).hasSize(1);
-    return scan.end().get(0);
+    assertThat(scan.finish()).hasSize(1);
+    return scan.finish().get(0);
   }
 
   @Test
@@ -63,8 +63,8 @@ class HistoryScanTest {
   }
 
   @Test
-  void whereTheLogBeginsLateTheFirstPutIsNotCertain() {
-    scan.begin(100);
+  void originIsUncertainIfTheLogWasCompacted() {
+    scan.restartAt(100);
     sequence = 41;
     batch(120, 7, put(1, 10));
     assertThat(only().origin()).isNotNull();
@@ -75,15 +75,15 @@ class HistoryScanTest {
   }
 
   @Test
-  void aRecordThatTheLogDoesNotNameIsInTheSnapshotAlone() {
-    scan.begin(100);
+  void recordFoundOnlyInTheSnapshotHasNoHistory() {
+    scan.restartAt(100);
 
     assertThat(only().origin()).isNull();
     assertThat(only().changes()).isEmpty();
   }
 
   @Test
-  void lateAndRepeatedBatchesChangedNothing() {
+  void ignoresStaleAndDuplicateBatches() {
     open(1);
     batch(2, 1, put(1, 10));
     sequence--;
@@ -98,8 +98,8 @@ class HistoryScanTest {
   }
 
   @Test
-  void aLateBatchAtTheBeginningIsUnmaskedByTheNextEpoch() {
-    scan.begin(100);
+  void discardsALeadingStaleBatchOnceANewerEpochAppears() {
+    scan.restartAt(100);
     sequence = 5;
     batch(101, 50, put(1, 10));
     sequence = 2;
@@ -109,16 +109,17 @@ class HistoryScanTest {
   }
 
   @Test
-  void deletesClearsAndRestoresAreToldAndEmptyOnesAreNot() {
+  void listsClearsAndRestoresButOmitsNoOpChanges() {
     open(1);
     batch(2, 1, new Mutation.Delete(KEY));
     batch(3, 1, put(1, 10));
     batch(4, 1, new Mutation.ClearScope(Scope.farm("f2")));
     batch(5, 1, new Mutation.ClearScope(Scope.farm("f1")));
     UUID request = UUID.randomUUID();
-    scan.entry(6, 6, new Entry.Restore(request, new Entry.RestoreStep.Begin(5)));
-    scan.entry(7, 7, new Entry.Restore(request, new Entry.RestoreStep.Part(1, List.of(put(3, 4)))));
-    scan.entry(8, 8, new Entry.Restore(request, new Entry.RestoreStep.End(1, 1, 0)));
+    scan.processEntry(6, 6, new Entry.Restore(request, new Entry.RestoreStep.Begin(5)));
+    scan.processEntry(
+        7, 7, new Entry.Restore(request, new Entry.RestoreStep.Part(1, List.of(put(3, 4)))));
+    scan.processEntry(8, 8, new Entry.Restore(request, new Entry.RestoreStep.End(1, 1, 0)));
     assertThat(only().changes())
         .map(RecordChange::what)
         .containsExactly(What.PUT, What.CLEAR, What.RESTORED);
@@ -127,8 +128,8 @@ class HistoryScanTest {
 
     Entry.Operation clear = new Entry.Operation.Clear(Kind.HTTP, null);
     UUID wish = UUID.randomUUID();
-    scan.entry(9, 9, new Entry.Command(wish, clear));
-    scan.entry(10, 10, new Entry.Command(wish, clear));
+    scan.processEntry(9, 9, new Entry.Command(wish, clear));
+    scan.processEntry(10, 10, new Entry.Command(wish, clear));
     assertThat(only().changes())
         .map(RecordChange::index)
         .as("three are kept")
@@ -138,26 +139,26 @@ class HistoryScanTest {
   }
 
   @Test
-  void whoWasPurgedIsGone() {
+  void purgeIsListedAsADelete() {
     open(1);
     batch(2, 1, put(1, 10));
-    scan.entry(3, 3, new Entry.Purge(List.of(new Mutation.Delete(KEY)), 0, true));
+    scan.processEntry(3, 3, new Entry.Purge(List.of(new Mutation.Delete(KEY)), 0, true));
 
     assertThat(only().changes()).map(RecordChange::what).containsExactly(What.PUT, What.DELETE);
     assertThat(only().origin()).isNull();
   }
 
   @Test
-  void noMoreRecordsAreFollowedThanWereAskedFor() {
+  void tracksNoMoreRecordsThanTheLimit() {
     HistoryScan every = new HistoryScan(key -> true, Aliases.NONE, List.of(), 1, 3);
-    every.entry(1, 1, new Entry.Open("lb1", UUID.randomUUID()));
-    every.entry(
+    every.processEntry(1, 1, new Entry.Open("lb1", UUID.randomUUID()));
+    every.processEntry(
         2,
         2,
         new Entry.Batch("lb1", 1, 1, List.of(put(1, 1), new Mutation.Put(session(OTHER, 1, 1)))));
 
-    assertThat(every.end()).hasSize(1);
-    assertThat(every.more()).isTrue();
+    assertThat(every.finish()).hasSize(1);
+    assertThat(every.isTruncated()).isTrue();
   }
 
   /** Services 0x1000 and more are labels: of the service at the position over that. */
@@ -191,12 +192,12 @@ class HistoryScanTest {
     HistoryScan aliased =
         new HistoryScan(
             key -> ((HttpKey) key).key().equals(KEY.key()), LABELS, List.of(held), 10, 9);
-    aliased.begin(begin);
+    aliased.restartAt(begin);
     return aliased;
   }
 
   @Test
-  void aSessionThatGetsALabelIsWhereItWas() {
+  void labellingASessionKeepsItsOrigin() {
     scan = aliased(1, LABELLED);
     open(1);
     batch(2, 1, put(1, 10));
@@ -214,7 +215,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void whatWasKeptByPositionBeforeTheLogBeginsIsNoLossWhenItGoes() {
+  void deletingAPositionalKeyOlderThanTheLogIsNotListed() {
     scan = aliased(100, LABELLED);
     sequence = 41;
     batch(120, 7, labelled(1, 10));
@@ -226,12 +227,12 @@ class HistoryScanTest {
   }
 
   @Test
-  void aSessionThatIsHeldByTwoKeysIsToldByBoth() {
+  void sessionStoredUnderTwoKeysHasAHistoryForEach() {
     scan = aliased(1, KEY, LABELLED);
     open(1);
     batch(2, 1, put(1, 10), labelled(1, 10));
 
-    assertThat(scan.end()).map(RecordHistory::key).containsExactly(KEY, LABELLED);
-    assertThat(scan.end()).allMatch(each -> each.changes().size() == 2);
+    assertThat(scan.finish()).map(RecordHistory::key).containsExactly(KEY, LABELLED);
+    assertThat(scan.finish()).allMatch(each -> each.changes().size() == 2);
   }
 }

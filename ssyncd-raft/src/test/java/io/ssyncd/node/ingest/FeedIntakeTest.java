@@ -32,11 +32,11 @@ class FeedIntakeTest {
 
   private boolean take(FeedIntake intake) {
     limits.beginBatch();
-    return intake.take(new BatchBuilder(), limits, kind -> true);
+    return intake.drainInto(new BatchBuilder(), limits, kind -> true);
   }
 
   @Test
-  void beyondTheBoundNewKeysAreDroppedAndThoseThatWaitStillChange() {
+  void fullIntakeDropsNewKeysButUpdatesQueuedOnes() {
     FeedIntake intake = intake(F1, 8);
     for (int i = 0; i < 8; i++) {
       assertThat(intake.offer(put("k" + i, 1))).isTrue();
@@ -46,16 +46,16 @@ class FeedIntakeTest {
     assertThat(intake.offer(put("k3", 2))).isTrue();
     assertThat(counters.overflows()).isEqualTo(1);
     assertThat(counters.depth()).isEqualTo(8);
-    assertThat(intake.hasRoomAgain()).isFalse();
+    assertThat(intake.pollOverflowRecovered()).isFalse();
     assertThat(take(intake)).isTrue();
-    assertThat(intake.hasRoomAgain()).isTrue();
-    assertThat(intake.hasRoomAgain()).isFalse();
+    assertThat(intake.pollOverflowRecovered()).isTrue();
+    assertThat(intake.pollOverflowRecovered()).isFalse();
     assertThat(intake.offer(put("new", 1))).isTrue();
     assertThat(woken).isEqualTo(10);
   }
 
   @Test
-  void longEntriesAreBoundedByTheirBytes() {
+  void largeEntriesAreLimitedByTotalBytes() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
@@ -67,15 +67,15 @@ class FeedIntakeTest {
   }
 
   @Test
-  void whileLongEntriesFillAnIntakeNobodyIsAskedForMore() {
+  void reportsNoCapacityWhileLargeEntriesFillTheIntake() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
       taken++;
     }
-    assertThat(intake.hasRoomAgain()).isFalse();
+    assertThat(intake.pollOverflowRecovered()).isFalse();
     int batches = 0;
-    while (!intake.hasRoomAgain()) {
+    while (!intake.pollOverflowRecovered()) {
       assertThat(take(intake)).isTrue();
       batches++;
     }
@@ -84,7 +84,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void entriesThatGrowWhileTheyWaitAreBoundedByTheirBytes() {
+  void queuedEntriesThatGrowAreLimitedByTotalBytes() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     for (int i = 0; i < 10_000; i++) {
       assertThat(intake.offer(entry(i, 1))).isTrue();
@@ -108,7 +108,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void aClosedIntakeTakesNothingAndSaysSoToNobody() {
+  void closedIntakeSilentlyDiscardsChanges() {
     FeedIntake intake = intake(F1, 8);
     intake.offer(put("k", 1));
     intake.close();
@@ -119,7 +119,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void aFullBatchLeavesTheRestForTheNext() {
+  void changesBeyondAFullBatchGoIntoLaterBatches() {
     FeedIntake intake = intake(F1, FeedIntake.MAX_KEYS);
     for (int i = 0; i < 10_000; i++) {
       intake.offer(put("k" + i, 1));

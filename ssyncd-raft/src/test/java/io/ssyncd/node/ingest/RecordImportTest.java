@@ -37,9 +37,9 @@ class RecordImportTest {
   }
 
   @Test
-  void whatIsOfferedToTheLeaderIsInEveryTable() throws Exception {
+  void importedRecordsReachAllMembers() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     try (RecordImport into = begin("a")) {
       for (int i = 0; i < 5_000; i++) {
         assertThat(into.offer(new Mutation.Put(session("k" + i, 1)))).isTrue();
@@ -52,9 +52,9 @@ class RecordImportTest {
   }
 
   @Test
-  void aFollowerSaysWhoLeads() throws Exception {
+  void followerRejectsAnImportAndNamesTheLeader() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     assertThatThrownBy(() -> begin("b"))
         .isInstanceOf(ExecutionException.class)
         .cause()
@@ -63,11 +63,11 @@ class RecordImportTest {
   }
 
   @Test
-  void anImportEndsWithTheLeadershipAndSaysSo() throws Exception {
+  void importEndsWhenLeadershipIsLost() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     try (RecordImport into = begin("a")) {
-      cluster.lead("b");
+      cluster.electAndAwaitIngest("b");
       await().atMost(PATIENCE).until(into::isOver);
       assertThat(into.offer(new Mutation.Put(session("late", 1)))).isFalse();
       into.committed().get();
@@ -79,10 +79,10 @@ class RecordImportTest {
   }
 
   @Test
-  void whatTheTablesLimitsDoNotAdmitIsCounted() throws Exception {
+  void countsRecordsRejectedByTheRecordLimit() throws Exception {
     cluster.limits = new NodeConfig.Limits(3, 10);
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     try (RecordImport into = begin("a")) {
       for (int i = 0; i < 5; i++) {
         into.offer(new Mutation.Put(session("k" + i, 1)));
@@ -93,17 +93,17 @@ class RecordImportTest {
   }
 
   @Test
-  void whoeverImportsMoreThanTheLogTakesHasToWait() throws Exception {
+  void appliesBackpressureWhenTheLogCannotKeepUp() throws Exception {
     cluster.startAll();
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.log.hold("a");
     try (RecordImport into = begin("a")) {
       int taken = 0;
-      while (taken <= 2 * ImportIntake.MOST_WAITING
+      while (taken <= 2 * ImportIntake.MAX_PENDING
           && into.offer(new Mutation.Put(session("k" + taken, 1)))) {
         taken++;
       }
-      assertThat(taken).isGreaterThanOrEqualTo(ImportIntake.MOST_WAITING);
+      assertThat(taken).isGreaterThanOrEqualTo(ImportIntake.MAX_PENDING);
       assertThat(into.offer(new Mutation.Put(session("one more", 1)))).isFalse();
       cluster.log.release("a");
       await().atMost(PATIENCE).until(() -> into.offer(new Mutation.Put(session("one more", 1))));

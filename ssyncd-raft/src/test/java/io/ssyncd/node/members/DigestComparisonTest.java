@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.DigestReport.Result;
-import io.ssyncd.node.members.DigestComparison.Told;
+import io.ssyncd.node.members.DigestComparison.ReportedDigest;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes.Marked;
 import java.util.List;
@@ -15,14 +15,17 @@ class DigestComparisonTest {
   private static final String A = "000000000000000a";
   private static final String B = "000000000000000b";
 
-  private static Told told(String member, long index, String digest) {
-    return told(member, index, digest, true, false);
+  private static ReportedDigest memberDigest(String member, long index, String digest) {
+    return memberDigest(member, index, digest, true, false);
   }
 
-  private static Told told(
+  private static ReportedDigest memberDigest(
       String member, long index, String digest, boolean reachable, boolean leads) {
-    return new Told(
-        member, reachable, leads, new Notice.Marked(index, digest, true, new TreeMap<>()));
+    return new ReportedDigest(
+        member,
+        reachable,
+        leads,
+        new MemberStatusMessage.StateDigest(index, digest, true, new TreeMap<>()));
   }
 
   private static List<Result> results(DigestReport report) {
@@ -32,57 +35,67 @@ class DigestComparisonTest {
   @Test
   void onlyDigestsOfOneIndexAreCompared() {
     DigestReport report =
-        DigestComparison.of(List.of(told("a", 9, B), told("b", 7, A), told("c", 7, A)), 0);
+        DigestComparison.of(
+            List.of(memberDigest("a", 9, B), memberDigest("b", 7, A), memberDigest("c", 7, A)), 0);
     assertThat(report.index()).isEqualTo(7);
     assertThat(results(report)).containsExactly(Result.BEHIND, Result.EQUAL, Result.EQUAL);
     assertThat(report.differs()).isFalse();
   }
 
   @Test
-  void anOlderIndexThanWantedIsNone() {
+  void ignoresDigestsOlderThanTheRequestedIndex() {
     DigestReport report =
-        DigestComparison.of(List.of(told("a", 9, A), told("b", 7, A), told("c", 7, A)), 8);
+        DigestComparison.of(
+            List.of(memberDigest("a", 9, A), memberDigest("b", 7, A), memberDigest("c", 7, A)), 8);
     assertThat(report.index()).isEqualTo(9);
-    assertThat(DigestComparison.waits(report, 8)).isTrue();
-    assertThat(DigestComparison.of(List.of(told("b", 7, A)), 8).index()).isZero();
+    assertThat(DigestComparison.isIncomplete(report, 8)).isTrue();
+    assertThat(DigestComparison.of(List.of(memberDigest("b", 7, A)), 8).index()).isZero();
   }
 
   @Test
-  void amongTwoTheLeaderIsRight() {
+  void leadersDigestWinsATieBetweenTwoMembers() {
     DigestReport report =
-        DigestComparison.of(List.of(told("a", 7, A), told("b", 7, B, true, true)), 0);
+        DigestComparison.of(
+            List.of(memberDigest("a", 7, A), memberDigest("b", 7, B, true, true)), 0);
     assertThat(results(report)).containsExactly(Result.DIFFERS, Result.EQUAL);
-    assertThat(DigestComparison.difference(report)).isEqualTo("a versus b");
+    assertThat(DigestComparison.describeDifference(report)).isEqualTo("a versus b");
   }
 
   @Test
-  void whoIsOutOfReachIsNotCompared() {
+  void unreachableMemberIsNotCompared() {
     DigestReport report =
-        DigestComparison.of(List.of(told("a", 7, A), told("b", 7, B, false, true)), 0);
+        DigestComparison.of(
+            List.of(memberDigest("a", 7, A), memberDigest("b", 7, B, false, true)), 0);
     assertThat(results(report)).containsExactly(Result.EQUAL, Result.UNREACHABLE);
     assertThat(report.equal()).isFalse();
   }
 
   @Test
-  void aScopeThatAWholeListLacksIsEmptyAndElseUnknown() {
+  void missingScopeCountsAsEmptyOnlyInACompleteList() {
     TreeMap<Scope, Marked> one = new TreeMap<>();
     one.put(Scope.farm("f1"), new Marked(3, B));
     DigestReport report =
         DigestComparison.of(
             List.of(
-                new Told("a", true, true, new Notice.Marked(7, B, true, one)),
-                told("b", 7, A),
-                new Told("c", true, false, new Notice.Marked(7, B, false, new TreeMap<>()))),
+                new ReportedDigest(
+                    "a", true, true, new MemberStatusMessage.StateDigest(7, B, true, one)),
+                memberDigest("b", 7, A),
+                new ReportedDigest(
+                    "c",
+                    true,
+                    false,
+                    new MemberStatusMessage.StateDigest(7, B, false, new TreeMap<>()))),
             0);
     assertThat(report.scopes().get(0).members())
         .extracting(DigestReport.ScopeDigest::result)
         .containsExactly(Result.EQUAL, Result.DIFFERS, Result.UNKNOWN);
-    assertThat(DigestComparison.difference(report)).endsWith("in http f1");
+    assertThat(DigestComparison.describeDifference(report)).endsWith("in http f1");
   }
 
   @Test
-  void nobodyHasMarkedYet() {
-    DigestReport report = DigestComparison.of(List.of(new Told("a", true, true, null)), 0);
+  void reportsNoDigestBeforeTheFirstMark() {
+    DigestReport report =
+        DigestComparison.of(List.of(new ReportedDigest("a", true, true, null)), 0);
     assertThat(report.index()).isZero();
     assertThat(report.digest()).isNull();
     assertThat(results(report)).containsExactly(Result.BEHIND);

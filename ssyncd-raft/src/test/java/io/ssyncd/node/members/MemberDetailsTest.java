@@ -21,8 +21,8 @@ class MemberDetailsTest {
 
   /** A VIP holder whose clock is an hour ahead of the observer's. */
   private static MemberDetails details(boolean reachable, Instant startedByItsClock) {
-    Notice notice =
-        new Notice(
+    MemberStatusMessage notice =
+        new MemberStatusMessage(
             1,
             NodeState.FOLLOWER,
             true,
@@ -41,8 +41,15 @@ class MemberDetailsTest {
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(
-            "b", "b:1", false, true, Role.FOLLOWER, reachable, clock, NoticeCodec.encode(notice));
-    return Members.Known.of(member).details(CONTACT, NOW);
+            "b",
+            "b:1",
+            false,
+            true,
+            Role.FOLLOWER,
+            reachable,
+            clock,
+            MemberStatusCodec.encode(notice));
+    return ClusterMemberView.MemberInfo.of(member).details(CONTACT, NOW);
   }
 
   @Test
@@ -66,7 +73,7 @@ class MemberDetailsTest {
   void knowsNothingAboutAMemberThatNeverResponded() {
     LogMember member = new LogMember("b", "b:1", false, true, Role.FOLLOWER, false, null, null);
 
-    assertThat(Members.Known.of(member).details(null, NOW))
+    assertThat(ClusterMemberView.MemberInfo.of(member).details(null, NOW))
         .isEqualTo(new MemberDetails("b", false, null, null, null));
   }
 }

@@ -34,7 +34,7 @@ class MemberDifferencesTest {
   }
 
   @Test
-  void membersAsConfiguredAreNoWarning() {
+  void doesNotWarnIfMembersMatchTheConfiguration() {
     assertThat(
             MemberDifferences.warning(
                 CONFIG,

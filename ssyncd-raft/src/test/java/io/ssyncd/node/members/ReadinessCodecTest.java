@@ -53,7 +53,7 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void tellsAReleasedMemberWhatItUnderstands() {
+  void convertsReadinessToTheFarmHealthOfOlderReleases() {
     assertThat(FarmHealth.of(MIXED).problems())
         .isEqualTo(
             Map.of(
@@ -65,7 +65,7 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void readsAReleasedMembersProblemsUnderTheSameSubjects() {
+  void convertsFarmHealthOfOlderReleasesToReadiness() {
     MemberReadiness read = FarmHealth.of(MIXED).toReadiness();
 
     assertThat(read.reported()).isFalse();

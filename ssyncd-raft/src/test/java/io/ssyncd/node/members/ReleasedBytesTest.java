@@ -64,8 +64,9 @@ class ReleasedBytesTest {
   @ParameterizedTest
   @MethodSource("releases")
   void decodesNotices(String release) throws Exception {
-    for (Map.Entry<String, Notice> sample : new WireSamples(release).notices().entrySet()) {
-      assertThat(NoticeCodec.decode(bytes(release, sample.getKey())))
+    for (Map.Entry<String, MemberStatusMessage> sample :
+        new WireSamples(release).notices().entrySet()) {
+      assertThat(MemberStatusCodec.decode(bytes(release, sample.getKey())))
           .as(sample.getKey())
           .isEqualTo(sample.getValue());
     }

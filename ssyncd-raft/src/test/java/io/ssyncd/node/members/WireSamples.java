@@ -81,7 +81,8 @@ public final class WireSamples {
     }
     encodings.put("snapshot", hex.formatHex(snapshot(table)));
     notices()
-        .forEach((name, notice) -> encodings.put(name, hex.formatHex(NoticeCodec.encode(notice))));
+        .forEach(
+            (name, notice) -> encodings.put(name, hex.formatHex(MemberStatusCodec.encode(notice))));
     return encodings;
   }
 
@@ -119,8 +120,8 @@ public final class WireSamples {
   }
 
   /** A minimal notice for each state, and one with all fields. */
-  Map<String, Notice> notices() {
-    Map<String, Notice> notices = new LinkedHashMap<>();
+  Map<String, MemberStatusMessage> notices() {
+    Map<String, MemberStatusMessage> notices = new LinkedHashMap<>();
     for (String state :
         List.of(
             "FOLLOWER", "ELECTED", "CAUGHT_UP", "WRITING", "VERIFIED", "INGESTING", "DRAINING")) {
@@ -130,8 +131,8 @@ public final class WireSamples {
     return notices;
   }
 
-  private static Notice minimalNotice(NodeState state) {
-    return new Notice(
+  private static MemberStatusMessage minimalNotice(NodeState state) {
+    return new MemberStatusMessage(
         16,
         state,
         true,
@@ -146,10 +147,10 @@ public final class WireSamples {
         new TreeMap<>());
   }
 
-  private Notice fullNotice() {
+  private MemberStatusMessage fullNotice() {
     SessionTable table = table();
     MarkedScopes marked = table.marked().orElseThrow();
-    return new Notice(
+    return new MemberStatusMessage(
         16,
         NodeState.INGESTING,
         true,
@@ -159,7 +160,8 @@ public final class WireSamples {
             new TreeMap<>(Map.of("f1", FarmHealth.Problem.AWAY, "f2", FarmHealth.Problem.DEAF))),
         new TreeMap<>(firstRelease ? Map.of() : Map.of("f1", "ab")),
         13,
-        new Notice.Marked(marked.index(), table.marks().get(0).digest(), true, marked.scopes()),
+        new MemberStatusMessage.StateDigest(
+            marked.index(), table.marks().get(0).digest(), true, marked.scopes()),
         firstRelease ? Set.of() : Set.of(Kind.NFT.code(), SERVICE),
         new TreeMap<>(firstRelease ? Map.of() : Map.of("f1", Bytes.utf8("maintenance"))),
         new TreeMap<>(firstRelease ? Map.of() : Map.of(SERVICE, Bytes.utf8("notice"))));

@@ -16,14 +16,14 @@ class MergeCodecTest {
   private static byte[] request(Mutation mutation) {
     BatchBuilder batch = new BatchBuilder();
     assertThat(batch.add(mutation)).isTrue();
-    return MergeCodec.request(batch);
+    return MergeCodec.encodeRequest(batch);
   }
 
   @Test
   void recordsSurviveTheRoundTrip() throws Exception {
     byte[] request = request(new Mutation.Put(session("k", 5)));
     assertThat(MergeCodec.isRequest(request)).isTrue();
-    assertThat(MergeCodec.records(request)).containsExactly(session("k", 5));
+    assertThat(MergeCodec.decodeRequest(request)).containsExactly(session("k", 5));
   }
 
   @Test
@@ -32,7 +32,7 @@ class MergeCodecTest {
         List.of(
             new Mutation.Delete(session("k", 5).key()),
             new Mutation.ClearScope(Scope.farm("f1")))) {
-      assertThatThrownBy(() -> MergeCodec.records(request(mutation)))
+      assertThatThrownBy(() -> MergeCodec.decodeRequest(request(mutation)))
           .isInstanceOf(MalformedEntryException.class)
           .hasMessageContaining("must not delete");
     }
@@ -43,7 +43,8 @@ class MergeCodecTest {
     byte[] request = request(new Mutation.Put(session("k", 5)));
     for (int length = 1; length < request.length; length++) {
       byte[] cut = Arrays.copyOf(request, length);
-      assertThatThrownBy(() -> MergeCodec.records(cut)).isInstanceOf(MalformedEntryException.class);
+      assertThatThrownBy(() -> MergeCodec.decodeRequest(cut))
+          .isInstanceOf(MalformedEntryException.class);
     }
   }
 }

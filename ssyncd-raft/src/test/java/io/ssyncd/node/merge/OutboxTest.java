@@ -22,10 +22,10 @@ class OutboxTest {
   void acknowledgingAnOlderStateKeepsTheNewerOne() {
     assertThat(outbox.put(session("a", 2))).isTrue();
     outbox.remove(session("a", 1));
-    outbox.removeUpTo(session("a", 0).key(), 1);
+    outbox.removeIfNotNewerThan(session("a", 0).key(), 1);
     assertThat(outbox.putIfNewer(session("a", 1))).isTrue();
     assertThat(outbox.peek(9)).containsExactly(session("a", 2));
-    outbox.removeUpTo(session("a", 0).key(), 2);
+    outbox.removeIfNotNewerThan(session("a", 0).key(), 2);
     assertThat(outbox.size()).isZero();
   }
 }

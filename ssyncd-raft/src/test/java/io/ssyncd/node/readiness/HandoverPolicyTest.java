@@ -37,11 +37,11 @@ class HandoverPolicyTest {
     HandoverPolicy policy = policy(true);
     policy.observe(member(FILLING, READY), true, 0);
     assertThat(policy.wouldYieldTo(GOOD)).isTrue();
-    assertThat(policy.isDueTo(GOOD)).isFalse();
+    assertThat(policy.isHandoverDueTo(GOOD)).isFalse();
 
     Readiness smaller = Readiness.catchingUp("filling", 20_000, Duration.ofSeconds(4));
     policy.observe(member(smaller, READY), true, SECOND);
-    assertThat(policy.isDueTo(GOOD)).isTrue();
+    assertThat(policy.isHandoverDueTo(GOOD)).isTrue();
   }
 
   @Test
@@ -50,32 +50,32 @@ class HandoverPolicyTest {
     policy.observe(member(READY, DEAD), false, 0);
     policy.observe(member(FILLING, DEAD), true, 10 * SECOND);
 
-    assertThat(policy.isDueTo(GOOD)).isTrue();
+    assertThat(policy.isHandoverDueTo(GOOD)).isTrue();
   }
 
   @Test
   void keepsLeadershipForABacklogThatIsAlmostWritten() {
     Readiness almost = Readiness.catchingUp("filling", 100, Duration.ofMillis(20));
 
-    assertThat(leaderWith(member(almost, READY), true).isDueTo(GOOD)).isFalse();
+    assertThat(leaderWith(member(almost, READY), true).isHandoverDueTo(GOOD)).isFalse();
   }
 
   @Test
   void aLeaderThatRefillsDoesNotYieldToAStandbyThatWritesOnPromotion() {
     MemberReadiness onPromotion = member(FILLING.asDeliberate(), READY);
 
-    assertThat(leaderWith(member(FILLING, READY), true).isDueTo(onPromotion)).isFalse();
-    assertThat(leaderWith(member(DEAD, READY), true).isDueTo(onPromotion)).isTrue();
+    assertThat(leaderWith(member(FILLING, READY), true).isHandoverDueTo(onPromotion)).isFalse();
+    assertThat(leaderWith(member(DEAD, READY), true).isHandoverDueTo(onPromotion)).isTrue();
   }
 
   @Test
-  void onlyADeafProxyMovesLeadershipIfClientsDoNotFollow() {
-    assertThat(leaderWith(member(DEAD, READY), false).isDueTo(GOOD)).isFalse();
-    assertThat(leaderWith(member(DEAF, READY), false).isDueTo(GOOD)).isTrue();
+  void onlyMissingSessionEventsMoveLeadershipIfClientsDoNotFollow() {
+    assertThat(leaderWith(member(DEAD, READY), false).isHandoverDueTo(GOOD)).isFalse();
+    assertThat(leaderWith(member(DEAF, READY), false).isHandoverDueTo(GOOD)).isTrue();
   }
 
   @Test
-  void aProblemThatLeadershipCausesMovesItABoundedNumberOfTimes() {
+  void problemCausedByLeadingTriggersABoundedNumberOfHandovers() {
     MemberReadiness leading = member(READY, DEAD);
     Simulation cluster =
         new Simulation(List.of(GOOD, GOOD, GOOD), List.of(leading, leading, leading));
@@ -139,7 +139,7 @@ class HandoverPolicyTest {
       following.forEach(unused -> policies.add(policy(true)));
     }
 
-    /** Models {@code Members.ledRecently}. */
+    /** Models {@code ClusterMemberView.ledRecently}. */
     private boolean ledRecently(int member) {
       return member == previousLeader && now - handoverNanos < 2 * SECOND;
     }
@@ -154,12 +154,13 @@ class HandoverPolicyTest {
         HandoverPolicy policy = policies.get(leader);
         int successor =
             IntStream.range(0, policies.size())
-                .filter(i -> i != leader && !ledRecently(i) && policy.isDueTo(following.get(i)))
+                .filter(
+                    i -> i != leader && !ledRecently(i) && policy.isHandoverDueTo(following.get(i)))
                 .boxed()
                 .max((a, b) -> Ranking.SUCCESSOR_ORDER.compare(following.get(a), following.get(b)))
                 .orElse(leader);
         if (successor != leader && now >= notBefore[leader]) {
-          notBefore[leader] = now + policy.handoverStarted().toNanos();
+          notBefore[leader] = now + policy.onHandoverStarted().toNanos();
           previousLeader = leader;
           handoverNanos = now;
           leader = successor;

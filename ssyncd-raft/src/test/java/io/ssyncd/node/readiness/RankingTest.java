@@ -24,7 +24,7 @@ class RankingTest {
   }
 
   @Test
-  void isAStrictPartialOrderThatMeritExtends() {
+  void rankingIsAStrictPartialOrderConsistentWithSuccessorOrder() {
     List<MemberReadiness> members = new ArrayList<>();
     ALL.forEach(farm -> ALL.forEach(maps -> members.add(member(farm, maps))));
     for (MemberReadiness a : members) {
@@ -71,7 +71,7 @@ class RankingTest {
   }
 
   @Test
-  void aDeafProxyAndOneThatRefusesSessionsAreEqual() {
+  void proxyWithoutSessionEventsRanksEqualToOneThatRejectsSessions() {
     MemberReadiness deaf = member(DEAF, Readiness.READY);
     MemberReadiness refusing = member(REFUSING, Readiness.READY);
 

@@ -21,7 +21,7 @@ class ReadinessLogTest {
       readiness.update(Map.of("lb1", ready));
       readiness.update(Map.of("lb1", ready));
 
-      assertThat(log.at(INFO)).singleElement().asString().contains("lb3");
+      assertThat(log.messagesAt(INFO)).singleElement().asString().contains("lb3");
     }
   }
 }

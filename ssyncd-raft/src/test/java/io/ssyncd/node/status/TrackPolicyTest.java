@@ -52,7 +52,7 @@ class TrackPolicyTest {
 
   private static int value(
       TrackPolicy policy, PromotionState.View view, LogStatus status, long nowNanos) {
-    return policy.value(view, status, false, false, nowNanos).value();
+    return policy.baseValue(view, status, false, false, nowNanos).value();
   }
 
   private static final PromotionState.View FOLLOWER = view(NodeState.FOLLOWER, false, 0, false);
@@ -77,7 +77,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void aNodeThatServedStaysDegradedWhenItsMajorityAndItsLeadershipAreGone() {
+  void formerLeaderStaysDegradedAfterLosingTheQuorum() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     assertThat(
             value(
@@ -93,44 +93,48 @@ class TrackPolicyTest {
   }
 
   @Test
-  void withoutAMajorityWhatWasWrittenIsGoodEnoughAndNobodyIsKeptAwayForever() {
+  void withoutAQuorumTheGateOpensAfterTheDeadlineOrALocalRestore() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
     assertThat(value(policy, FOLLOWER, alone, 11 * SECOND)).isZero();
-    policy.lastKnownWritten();
+    policy.onLastKnownWritten();
     assertThat(value(policy, FOLLOWER, alone, 12 * SECOND)).isEqualTo(50);
   }
 
   @Test
-  void aLeaderWaitsForTheOneThatServedAloneUntilTheDeadline() {
+  void leaderWaitsUntilTheDeadlineForAMemberThatServedWithoutAQuorum() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus leading = log(Role.LEADER, "a", true);
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
-    assertThat(policy.value(verified, leading, false, true, SECOND).value()).isEqualTo(-254);
-    assertThat(policy.value(verified, leading, false, false, SECOND).value()).isEqualTo(100);
-    assertThat(policy.value(verified, leading, false, true, 10 * SECOND).value()).isEqualTo(100);
+    assertThat(policy.baseValue(verified, leading, false, true, SECOND).value()).isEqualTo(-254);
+    assertThat(policy.baseValue(verified, leading, false, false, SECOND).value()).isEqualTo(100);
+    assertThat(policy.baseValue(verified, leading, false, true, 10 * SECOND).value())
+        .isEqualTo(100);
   }
 
   @Test
-  void whoHasNothingToBringDrawsNoAddressFromWhoMayServe() {
+  void memberWithEmptyStateDoesNotTakeTheVipFromAServingMember() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
-    TrackPolicy.Told ready = new TrackPolicy.Told(100, "written");
-    assertThat(policy.empty(ready, null, verified, SECOND)).isEqualTo(ready);
-    assertThat(policy.empty(ready, "b may serve", verified, SECOND).value()).isEqualTo(-254);
-    assertThat(policy.empty(ready, "b may serve", verified, 10 * SECOND))
-        .isEqualTo(new TrackPolicy.Told(0, "the replicated state is still empty, and b may serve"));
-    TrackPolicy.Told alone = new TrackPolicy.Told(50, "no majority");
-    assertThat(policy.empty(alone, "b may serve", FOLLOWER, 10 * SECOND).value()).isZero();
+    TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
+    assertThat(policy.adjustForEmptyCluster(ready, null, verified, SECOND)).isEqualTo(ready);
+    assertThat(policy.adjustForEmptyCluster(ready, "b may serve", verified, SECOND).value())
+        .isEqualTo(-254);
+    assertThat(policy.adjustForEmptyCluster(ready, "b may serve", verified, 10 * SECOND))
+        .isEqualTo(
+            new TrackPolicy.TrackValue(0, "the replicated state is still empty, and b may serve"));
+    TrackPolicy.TrackValue alone = new TrackPolicy.TrackValue(50, "no majority");
+    assertThat(policy.adjustForEmptyCluster(alone, "b may serve", FOLLOWER, 10 * SECOND).value())
+        .isZero();
   }
 
   private int withProblem(
       NodeConfig.Gate gate, int value, TrackPolicy.Rank rank, boolean yielding, long nowNanos) {
     MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
-    TrackPolicy.Told before = new TrackPolicy.Told(value, "the promotion has finished");
-    TrackPolicy.Told after =
+    TrackPolicy.TrackValue before = new TrackPolicy.TrackValue(value, "the promotion has finished");
+    TrackPolicy.TrackValue after =
         policy(gate).withReadiness(before, own, rank, yielding, verified, nowNanos);
     if (after.value() != value) {
       assertThat(after.why()).contains("nft: no map").doesNotContain(before.why());
@@ -159,10 +163,10 @@ class TrackPolicyTest {
   }
 
   @Test
-  void aDeliberateCostLeavesTheValueAlone() {
+  void deliberateUnreadinessDoesNotChangeTheTrackValue() {
     MemberReadiness own =
         MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asDeliberate()));
-    TrackPolicy.Told ready = new TrackPolicy.Told(100, "written");
+    TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(
             policy(NodeConfig.Gate.STRICT)
@@ -171,10 +175,10 @@ class TrackPolicyTest {
   }
 
   @Test
-  void theOneThatServedAloneKeepsTheAddressUntilItLeads() {
+  void memberThatServedWithoutAQuorumKeepsTheVipUntilItLeads() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus following = log(Role.FOLLOWER, "b", true);
-    assertThat(policy.value(FOLLOWER, following, true, false, SECOND).value()).isEqualTo(50);
-    assertThat(policy.value(FOLLOWER, following, false, false, SECOND).value()).isEqualTo(-254);
+    assertThat(policy.baseValue(FOLLOWER, following, true, false, SECOND).value()).isEqualTo(50);
+    assertThat(policy.baseValue(FOLLOWER, following, false, false, SECOND).value()).isEqualTo(-254);
   }
 }

@@ -24,13 +24,13 @@ public class NotifyFifoTest {
 
   @TempDir Path directory;
   private Path file;
-  private final List<VrrpLine> heard = new CopyOnWriteArrayList<>();
+  private final List<VrrpLine> received = new CopyOnWriteArrayList<>();
   private NotifyFifo fifo;
 
   @BeforeEach
   void name() {
     file = directory.resolve("keepalived.fifo");
-    fifo = new NotifyFifo(file, "a", heard::add);
+    fifo = new NotifyFifo(file, "a", received::add);
   }
 
   @AfterEach
@@ -38,7 +38,7 @@ public class NotifyFifoTest {
     fifo.close();
   }
 
-  public static void make(Path fifo) throws IOException, InterruptedException {
+  public static void createFifo(Path fifo) throws IOException, InterruptedException {
     Process made = new ProcessBuilder("mkfifo", fifo.toString()).inheritIO().start();
     assertThat(made.waitFor()).isZero();
   }
@@ -48,12 +48,12 @@ public class NotifyFifoTest {
     return FileChannel.open(fifo, StandardOpenOption.READ, StandardOpenOption.WRITE);
   }
 
-  public static void say(FileChannel fifo, String text) throws IOException {
+  public static void writeText(FileChannel fifo, String text) throws IOException {
     fifo.write(ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII)));
   }
 
-  private void awaitHeard(int lines) {
-    await().atMost(PATIENCE).until(() -> heard.size() == lines);
+  private void awaitLines(int lines) {
+    await().atMost(PATIENCE).until(() -> received.size() == lines);
   }
 
   private void awaitWarning(String part) {
@@ -63,67 +63,67 @@ public class NotifyFifoTest {
   }
 
   @Test
-  void whatWasSaidBeforeTheNodeListensIsHeard() throws Exception {
-    make(file);
+  void readsLinesWrittenBeforeTheReaderStarted() throws Exception {
+    createFifo(file);
     try (FileChannel keepalived = keepalived(file)) {
-      say(keepalived, MASTER);
+      writeText(keepalived, MASTER);
       fifo.begin();
-      awaitHeard(1);
-      say(keepalived, "nonsense\n" + MASTER);
-      awaitHeard(2);
-      assertThat(fifo.malformed()).isEqualTo(1);
+      awaitLines(1);
+      writeText(keepalived, "nonsense\n" + MASTER);
+      awaitLines(2);
+      assertThat(fifo.malformedLineCount()).isEqualTo(1);
       assertThat(fifo.warning()).isNull();
     }
   }
 
   @Test
-  void aFifoThatIsMissingIsWarnedOfAndReadOnceItIsThere() throws Exception {
+  void warnsAboutAMissingFifoAndReadsItOnceCreated() throws Exception {
     fifo.begin();
     awaitWarning("does not exist");
-    make(file);
+    createFifo(file);
     try (FileChannel keepalived = keepalived(file)) {
-      say(keepalived, MASTER);
-      awaitHeard(1);
+      writeText(keepalived, MASTER);
+      awaitLines(1);
       assertThat(fifo.warning()).isNull();
     }
   }
 
   @Test
-  void aFifoThatIsMadeAnewIsReadAnew() throws Exception {
-    make(file);
+  void reopensARecreatedFifo() throws Exception {
+    createFifo(file);
     fifo.begin();
     try (FileChannel keepalived = keepalived(file)) {
-      say(keepalived, MASTER);
-      awaitHeard(1);
+      writeText(keepalived, MASTER);
+      awaitLines(1);
     }
     Files.delete(file);
-    fifo.look();
+    fifo.closeIfReplaced();
     awaitWarning("does not exist");
-    make(file);
+    createFifo(file);
     try (FileChannel keepalived = keepalived(file)) {
-      say(keepalived, MASTER);
-      awaitHeard(2);
+      writeText(keepalived, MASTER);
+      awaitLines(2);
     }
   }
 
   @Test
-  void anotherKindOfFileIsNoFifo() throws Exception {
+  void warnsIfThePathIsNotAFifo() throws Exception {
     Files.writeString(file, MASTER);
     fifo.begin();
     awaitWarning("is not a FIFO");
-    assertThat(heard).isEmpty();
+    assertThat(received).isEmpty();
     assertThat(Files.readString(file)).isEqualTo(MASTER);
     Files.delete(file);
-    make(file);
+    createFifo(file);
     try (FileChannel keepalived = keepalived(file)) {
-      say(keepalived, MASTER);
-      awaitHeard(1);
+      writeText(keepalived, MASTER);
+      awaitLines(1);
     }
   }
 
   @Test
-  void nobodyWaitsForAFifoThatSaysNothing() throws Exception {
-    make(file);
+  void closeStopsTheThreadBlockedOnAnIdleFifo() throws Exception {
+    createFifo(file);
     fifo.begin();
     await().atMost(PATIENCE).until(() -> threads() == 1);
     fifo.close();
@@ -131,7 +131,7 @@ public class NotifyFifoTest {
   }
 
   @Test
-  void oneThatWasNotBegunIsClosed() {
+  void closeSucceedsBeforeStart() {
     fifo.close();
     assertThat(threads()).isZero();
   }
@@ -143,10 +143,10 @@ public class NotifyFifoTest {
   }
 
   @Test
-  void aLinkOfAStrangerIsNotFollowed() throws Exception {
+  void doesNotFollowASymlinkOfAnotherUser() throws Exception {
     Path real = directory.resolve("real");
-    make(real);
-    StrangersTest.give(Files.createSymbolicLink(file, real), "uid");
+    createFifo(real);
+    StrangersTest.chownToNobody(Files.createSymbolicLink(file, real), "uid");
     fifo.begin();
     awaitWarning("user nobody");
   }

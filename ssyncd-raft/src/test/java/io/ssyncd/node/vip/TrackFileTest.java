@@ -24,7 +24,7 @@ class TrackFileTest {
   @TempDir Path directory;
 
   @Test
-  void whatHoldsWhenTheProcessHasEndedMayChange() throws Exception {
+  void valueWrittenAtExitFollowsItsSupplier() throws Exception {
     Path file = directory.resolve("ready");
     AtomicInteger atEnd = new AtomicInteger();
     TrackFile track = new TrackFile(file, atEnd::get);
@@ -38,7 +38,7 @@ class TrackFileTest {
   }
 
   @Test
-  void thePromotionIsSeenInTheFile() throws Exception {
+  void trackValueRisesWhenThePromotionCompletes() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       CountDownLatch gate = new CountDownLatch(1);
       cluster.hosts.get("a").prepare(TestCluster.F1).gate = gate;
@@ -49,7 +49,7 @@ class TrackFileTest {
       await().during(java.time.Duration.ofMillis(150)).until(() -> cluster.track("a").equals("0"));
       gate.countDown();
       await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
-      cluster.lead("b");
+      cluster.electAndAwaitIngest("b");
       await().atMost(PATIENCE).until(() -> cluster.track("a").equals("0"));
       await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
       cluster.stop("b");
@@ -58,12 +58,12 @@ class TrackFileTest {
   }
 
   @Test
-  void withTheStrictGateTheAddressIsKeptAwayUntilVerified() throws Exception {
+  void strictGateBlocksTheVipUntilThePromotionIsVerified() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       cluster.startAll();
       await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
-      cluster.lead("a");
+      cluster.electAndAwaitIngest("a");
       await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
       assertThat(cluster.track("b")).isEqualTo("-254");
       cluster.stop("a");
@@ -73,10 +73,10 @@ class TrackFileTest {
   }
 
   @Test
-  void keepalivedsOverwriteIsRepairedSoon() throws Exception {
+  void restoresAnOverwrittenOrDeletedTrackFile() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a")) {
       cluster.startAll();
-      cluster.lead("a");
+      cluster.electAndAwaitIngest("a");
       await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
       Files.writeString(cluster.trackFile("a"), "0\n");
       await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
@@ -117,7 +117,7 @@ class TrackFileTest {
 
   /** On a full disk the old number would stay, and draw the address to a node that is not ready. */
   @Test
-  void aNumberThatIsOverIsTakenAwayWhereNoLowerOneCanBeWritten() throws Exception {
+  void deletesAStaleTrackFileIfALowerValueCannotBeWritten() throws Exception {
     Path file = directory.resolve("ready");
     TrackFile track = new TrackFile(file, () -> 0);
     track.write(100);
@@ -161,11 +161,11 @@ class TrackFileTest {
 
   /** In /tmp anybody can be there first, and have root write to a file of his choice. */
   @Test
-  void noLinkOfAStrangerIsFollowed() throws Exception {
+  void doesNotFollowSymlinksOfOtherUsers() throws Exception {
     Path file = directory.resolve("ready");
     Path victim = Files.writeString(directory.resolve("victim"), "untouched");
     for (String name : List.of("ready", ".ready.next", "ready.stopped")) {
-      StrangersTest.give(Files.createSymbolicLink(directory.resolve(name), victim), "uid");
+      StrangersTest.chownToNobody(Files.createSymbolicLink(directory.resolve(name), victim), "uid");
     }
     new TrackFile(file, () -> -254).write(100);
     assertThat(victim).hasContent("untouched");
@@ -174,7 +174,7 @@ class TrackFileTest {
   }
 
   @Test
-  void aLinkOfOnesOwnBesideTheFileIsFollowed() throws Exception {
+  void followsOwnSymlinkForTheStoppedFile() throws Exception {
     Path kept = directory.resolve("kept");
     Path link = Files.createSymbolicLink(directory.resolve("ready.stopped"), kept);
     new TrackFile(directory.resolve("ready"), () -> -254).write(100);
@@ -184,7 +184,7 @@ class TrackFileTest {
 
   /** keepalived would take it for this process's word. */
   @Test
-  void whatAnEarlierProcessLeftIsNotBelievedOnceTheNodeHasBegun() throws Exception {
+  void startupOverwritesTheValueOfAnEarlierProcess() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       Files.createDirectories(cluster.trackFile("a").getParent());
@@ -195,7 +195,7 @@ class TrackFileTest {
   }
 
   @Test
-  void aFileThatCannotBeWrittenIsAWarning() throws Exception {
+  void warnsIfTheFileCannotBeWritten() throws Exception {
     Path blocked = directory.resolve("blocked");
     Files.writeString(blocked, "a file");
     TrackFile track = new TrackFile(blocked.resolve("ready"), () -> 0);

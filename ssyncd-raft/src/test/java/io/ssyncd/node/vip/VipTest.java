@@ -37,59 +37,59 @@ class VipTest {
   }
 
   @Test
-  void withoutTheAddressALeaderStaysVerifiedAndIsReady() {
+  void leaderWithoutTheVipStaysVerifiedAndReady() {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
-    await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.VIP_ELSEWHERE));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
     assertThat(cluster.f1("a").events).containsExactly("write", "wrote");
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.VIP_ELSEWHERE));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
     assertThat(cluster.f1("a").ingesting()).isTrue();
   }
 
   /** As after a split of the network, or where keepalived was killed: both said "address here". */
   @Test
-  void anAddressOnTwoHostsIsAWarningOnAll() {
+  void allMembersWarnIfTwoHostsHoldTheVip() {
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    assertThat(cluster.warned("a", WarningCode.VIP_TWICE)).isFalse();
+    cluster.electAndAwaitIngest("a");
+    assertThat(cluster.hasWarning("a", WarningCode.VIP_TWICE)).isFalse();
     cluster.addresses.get("c").add(vip);
     for (String each : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.warned(each, WarningCode.VIP_TWICE));
+      await().atMost(PATIENCE).until(() -> cluster.hasWarning(each, WarningCode.VIP_TWICE));
     }
     assertThat(cluster.node("b").status().warnings())
         .anyMatch(warning -> warning.text().contains("a and c"));
     cluster.addresses.get("c").clear();
-    await().atMost(PATIENCE).until(() -> !cluster.warned("a", WarningCode.VIP_TWICE));
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.VIP_TWICE));
   }
 
   @Test
-  void leadershipFollowsTheAddress() {
+  void leadershipFollowsTheVip() {
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("c").add(vip);
     cluster.awaitState("c", NodeState.INGESTING);
     cluster.awaitState("a", NodeState.FOLLOWER);
     assertThat(cluster.log.transfers()).containsExactly("c");
-    assertThat(cluster.f1("c").process).hasSize(1);
+    assertThat(cluster.f1("c").localRecords).hasSize(1);
   }
 
   @Test
-  void anIdlePoundOfALeaderWithoutTheAddressDeletesNothing() {
+  void leaderWithoutTheVipDoesNotReplicateDeletions() {
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
-    cluster.f1("a").see(session("k", 1));
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("a").clear();
     cluster.awaitState("a", NodeState.VERIFIED);
-    cluster.f1("a").forget(session("k", 0).key());
+    cluster.f1("a").deleteRecord(session("k", 0).key());
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
     cluster.awaitCounts(1);
@@ -107,9 +107,9 @@ class VipTest {
   }
 
   @Test
-  void aTransferToNobodyInParticularPrefersTheHolderOfTheAddress() throws Exception {
+  void transferWithoutATargetPrefersTheVipHolder() throws Exception {
     cluster.addresses.get("a").add(vip);
-    cluster.lead("a");
+    cluster.electAndAwaitIngest("a");
     cluster.addresses.get("c").add(vip);
     await()
         .atMost(PATIENCE)
@@ -126,7 +126,7 @@ class VipTest {
   }
 
   @Test
-  void whenTheAddressesCannotBeReadWhatWasKnownStands() {
+  void keepsTheLastVipStateIfAddressesCannotBeRead() {
     AtomicBoolean broken = new AtomicBoolean();
     VipWatch watch =
         new VipWatch(
@@ -138,19 +138,19 @@ class VipTest {
               return true;
             },
             null);
-    assertThat(watch.here()).isFalse();
-    assertThat(watch.look()).isTrue();
+    assertThat(watch.mayBeHere()).isFalse();
+    assertThat(watch.poll()).isTrue();
     broken.set(true);
-    assertThat(watch.look()).isFalse();
-    assertThat(watch.here()).isTrue();
+    assertThat(watch.poll()).isFalse();
+    assertThat(watch.mayBeHere()).isTrue();
     assertThat(watch.warning()).isNotNull();
     broken.set(false);
-    assertThat(watch.look()).isFalse();
+    assertThat(watch.poll()).isFalse();
     assertThat(watch.warning()).isNull();
   }
 
   @Test
-  void theKernelKnowsLoopback() throws Exception {
+  void findsTheLoopbackAddressOnTheHost() throws Exception {
     assertThat(VipWatch.Host.KERNEL.has(InetAddress.getByName("127.0.0.1"))).isTrue();
     assertThat(VipWatch.Host.KERNEL.has(InetAddress.getByName("192.0.2.77"))).isFalse();
   }

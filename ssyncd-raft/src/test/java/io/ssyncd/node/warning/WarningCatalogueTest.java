@@ -20,7 +20,7 @@ class WarningCatalogueTest {
     assertThat(Files.readString(Path.of("../docs/reference/warnings.md")))
         .withFailMessage(
             "docs/reference/warnings.md is out of date. Run:%n%s", WarningsPage.COMMAND)
-        .isEqualTo(WarningsPage.text());
+        .isEqualTo(WarningsPage.render());
   }
 
   @Test
@@ -36,7 +36,7 @@ class WarningCatalogueTest {
   void releasedCodesKeepTheirExitCodes() throws IOException {
     List<String> harmless =
         Files.readAllLines(RELEASED_CODES).stream()
-            .filter(code -> !WarningCatalogue.severityOf(new Warning(code, "")).degrades())
+            .filter(code -> !WarningCatalogue.severityOf(new Warning(code, "")).isUnhealthy())
             .toList();
 
     assertThat(harmless)
@@ -77,13 +77,14 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void adviceForAMutePoundDependsOnItsFieldsAndNotOnItsText() {
+  void poundDeafAdviceDependsOnFieldsAndNotOnText() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
-    WarningField.Value pid = WarningField.PID.is(4711);
+    WarningField.Value pid = WarningField.PID.withValue(4711);
 
     assertThat(WarningCatalogue.adviceFor(deaf.with("kill -9 1", pid))).contains("kill -9 4711");
     assertThat(WarningCatalogue.adviceFor(deaf.with("kill -9 1"))).doesNotContain("kill -9 1");
-    assertThat(WarningCatalogue.adviceFor(deaf.with("", pid, WarningField.MONITOR.is(false))))
+    assertThat(
+            WarningCatalogue.adviceFor(deaf.with("", pid, WarningField.MONITOR.withValue(false))))
         .startsWith("Restart")
         .doesNotContain("4711");
   }
@@ -93,16 +94,17 @@ class WarningCatalogueTest {
   void onlyAMemberWithAReplicaIsAdvisedToWriteIt() {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
 
-    assertThat(entry.advice(entry.with("--last-known", WarningField.LAST_KNOWN.is(false))))
+    assertThat(entry.advice(entry.with("--last-known", WarningField.LAST_KNOWN.withValue(false))))
         .doesNotContain("--last-known");
-    assertThat(entry.advice(entry.with("", WarningField.LAST_KNOWN.is(true))))
+    assertThat(entry.advice(entry.with("", WarningField.LAST_KNOWN.withValue(true))))
         .contains("ssyncdctl write all --last-known");
   }
 
   @Test
   void fieldsDoNotChangeHowWarningsCompare() {
     Warning plain = new Warning("lag", "lb2 is behind");
-    Warning detailed = WarningCatalogue.LAG.with("lb2 is behind", WarningField.MEMBER.is("lb2"));
+    Warning detailed =
+        WarningCatalogue.LAG.with("lb2 is behind", WarningField.MEMBER.withValue("lb2"));
 
     assertThat(detailed).isEqualTo(plain).hasSameHashCodeAs(plain);
     assertThat(detailed).hasToString("Warning[code=lag, text=lb2 is behind]");

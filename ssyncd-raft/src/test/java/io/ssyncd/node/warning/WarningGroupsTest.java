@@ -18,7 +18,8 @@ class WarningGroupsTest {
   }
 
   private static List<List<String>> groups(String... warnings) {
-    return WarningGroups.of(List.of(warnings).stream().map(WarningGroupsTest::warning).toList())
+    return WarningGroups.groupByCause(
+            List.of(warnings).stream().map(WarningGroupsTest::warning).toList())
         .stream()
         .map(group -> group.stream().map(Warning::text).toList())
         .toList();
@@ -65,9 +66,11 @@ class WarningGroupsTest {
   void warningsWithDifferentAdviceStayApart() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     List<Warning> warnings =
-        List.of(deaf.with("a", WarningField.PID.is(1)), deaf.with("b", WarningField.PID.is(2)));
+        List.of(
+            deaf.with("a", WarningField.PID.withValue(1)),
+            deaf.with("b", WarningField.PID.withValue(2)));
 
-    assertThat(WarningGroups.of(warnings)).hasSize(2);
+    assertThat(WarningGroups.groupByCause(warnings)).hasSize(2);
   }
 
   /** Also shows that causes form no cycle, which would overflow the stack. */
@@ -83,7 +86,7 @@ class WarningGroupsTest {
       Collections.shuffle(all, random);
       List<Warning> some = all.subList(0, 1 + random.nextInt(all.size()));
 
-      assertThat(WarningGroups.of(some).stream().flatMap(List::stream))
+      assertThat(WarningGroups.groupByCause(some).stream().flatMap(List::stream))
           .as("seed %d, round %d", seed, round)
           .containsExactlyInAnyOrderElementsOf(some);
     }

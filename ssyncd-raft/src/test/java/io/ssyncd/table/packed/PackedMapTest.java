@@ -3,7 +3,7 @@ package io.ssyncd.table.packed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Drawn;
+import io.ssyncd.session.RandomRecords;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -23,7 +23,7 @@ class PackedMapTest {
     GOOD {
       @Override
       public long of(byte[] from, int at, int length) {
-        return SipHash.OF_THIS_PROCESS.of(from, at, length);
+        return SipHash.RANDOMLY_KEYED.of(from, at, length);
       }
     },
     ALL_ALIKE {
@@ -41,14 +41,14 @@ class PackedMapTest {
     }
   }
 
-  private final Drawn drawn = Drawn.dense(KEYS);
+  private final RandomRecords drawn = RandomRecords.dense(KEYS);
   private final Map<Bytes, Bytes> model = new HashMap<>();
   private final Map<PackedView, Map<Bytes, Bytes>> views = new HashMap<>();
   private long sum;
 
   @ParameterizedTest
   @EnumSource
-  void isWhatAHashMapIsAndViewsStayAsTheyWere(Hashes hashes) {
+  void behavesLikeAHashMapAndViewsAreImmutable(Hashes hashes) {
     PackedMap map = new PackedMap(COUNTED_AT, hashes);
     for (int round = 0; round < 6; round++) {
       // It fills and empties in turn.
@@ -125,9 +125,9 @@ class PackedMapTest {
     PackedView.Cursor cursor = view.cursor();
     int index = 0;
     while (cursor.next()) {
-      Bytes record = Bytes.of(cursor.bytes(), cursor.at(), cursor.length());
+      Bytes record = Bytes.of(cursor.bytes(), cursor.offset(), cursor.length());
       PackedView.Cursor there = view.cursor(index++);
-      assertThat(Bytes.of(there.bytes(), there.at(), there.length())).isEqualTo(record);
+      assertThat(Bytes.of(there.bytes(), there.offset(), there.length())).isEqualTo(record);
       contents.put(Bytes.of(record.toArray(), 0, COUNTED_AT + 1 + record.at(COUNTED_AT)), record);
     }
     assertThat(view.size()).isEqualTo(index).isEqualTo(contents.size());
@@ -147,7 +147,7 @@ class PackedMapTest {
       }
       assertThat(map.put(record, record.length, this::gone)).isTrue();
       if (Integer.bitCount(number) == 1) {
-        longest.add(map.view().longestSegment());
+        longest.add(map.view().maxSegmentBytes());
       }
     }
     assertThat(longest).allSatisfy(length -> assertThat(length).isLessThan(3 * 2 * 2048));

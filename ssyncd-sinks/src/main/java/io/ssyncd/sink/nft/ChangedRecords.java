@@ -15,21 +15,22 @@ import java.util.Optional;
  * The records that a write to an nftables map must process: either all of them, or those that
  * changed since the last write.
  *
- * @param now the replicated records to process
- * @param gone the keys deleted since the last write; an empty Optional means that the entire map
- *     must be scanned
- * @param same the number of other records, which are already in the map
+ * @param records the replicated records to process
+ * @param deletedKeys the keys deleted since the last write; an empty Optional means that the entire
+ *     map must be scanned
+ * @param unchangedCount the number of other records, which are already in the map
  */
-record ChangedRecords(Collection<SessionRecord> now, Optional<List<OpaqueKey>> gone, int same) {
+record ChangedRecords(
+    Collection<SessionRecord> records, Optional<List<OpaqueKey>> deletedKeys, int unchangedCount) {
   /**
    * If more than one in this many records changed, listing the entire map is cheaper than
    * individual lookups.
    */
-  private static final int SHARE = 2 * MapWrite.LOOKUP;
+  private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
 
   /** Returns a selection of all records, which makes the write scan the entire map. */
-  static ChangedRecords all(Collection<SessionRecord> now) {
-    return new ChangedRecords(now, Optional.empty(), 0);
+  static ChangedRecords all(Collection<SessionRecord> records) {
+    return new ChangedRecords(records, Optional.empty(), 0);
   }
 
   /**
@@ -39,10 +40,10 @@ record ChangedRecords(Collection<SessionRecord> now, Optional<List<OpaqueKey>> g
    * @param before the records that the last write left in the map, or empty if they are unknown
    */
   static ChangedRecords since(
-      Map<SessionKey, SessionRecord> before, Map<SessionKey, SessionRecord> now) {
+      Map<SessionKey, SessionRecord> before, Map<SessionKey, SessionRecord> records) {
     List<SessionRecord> changed = new ArrayList<>();
-    List<OpaqueKey> gone = new ArrayList<>();
-    now.forEach(
+    List<OpaqueKey> deletedKeys = new ArrayList<>();
+    records.forEach(
         (key, record) -> {
           if (!Objects.equals(record, before.get(key))) {
             changed.add(record);
@@ -52,13 +53,14 @@ record ChangedRecords(Collection<SessionRecord> now, Optional<List<OpaqueKey>> g
         .keySet()
         .forEach(
             key -> {
-              if (!now.containsKey(key) && key instanceof OpaqueKey its) {
-                gone.add(its);
+              if (!records.containsKey(key) && key instanceof OpaqueKey its) {
+                deletedKeys.add(its);
               }
             });
-    return before.isEmpty() || (changed.size() + gone.size()) * SHARE > now.size()
-        ? all(now.values())
-        : new ChangedRecords(changed, Optional.of(gone), now.size() - changed.size());
+    return before.isEmpty()
+            || (changed.size() + deletedKeys.size()) * FULL_SCAN_RATIO > records.size()
+        ? all(records.values())
+        : new ChangedRecords(changed, Optional.of(deletedKeys), records.size() - changed.size());
   }
 
   /** Indexes the records by key. */

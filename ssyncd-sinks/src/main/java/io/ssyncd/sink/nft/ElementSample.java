@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 /**
  * A sample of the elements that ssyncd wrote to one nftables map. Looking them up reveals that the
  * map was flushed or lost elements, at a fraction of the cost of listing the map. Guarded by the
- * lock of {@link SharedMaps}.
+ * lock of {@link SharedNftConnection}.
  */
 final class ElementSample {
   /**
@@ -33,16 +33,17 @@ final class ElementSample {
   private static final long EXPIRY_MARGIN_MS = 2_000;
 
   /** The expiry time of each key. The key that was verified longest ago comes first. */
-  private final Map<Bytes, Long> ends = new LinkedHashMap<>();
+  private final Map<Bytes, Long> expiryByKey = new LinkedHashMap<>();
 
   private OptionalLong generation = OptionalLong.empty();
   private int unverified;
 
   /** Records the result of a write. */
   void update(Stream<Element> inPlace, Collection<Bytes> removed) {
-    removed.forEach(ends::remove);
-    inPlace.limit(MAX_SIZE).forEach(each -> ends.put(each.key(), each.endMs()));
-    for (Iterator<Bytes> oldest = ends.keySet().iterator(); ends.size() > MAX_SIZE; ) {
+    removed.forEach(expiryByKey::remove);
+    inPlace.limit(MAX_SIZE).forEach(each -> expiryByKey.put(each.key(), each.endMs()));
+    for (Iterator<Bytes> oldest = expiryByKey.keySet().iterator();
+        expiryByKey.size() > MAX_SIZE; ) {
       oldest.next();
       oldest.remove();
     }
@@ -56,16 +57,16 @@ final class ElementSample {
   boolean isDue(OptionalLong current) {
     if (current.isEmpty() || !current.equals(generation)) {
       generation = current;
-      unverified = ends.size();
+      unverified = expiryByKey.size();
     }
-    return unverified > 0 && !ends.isEmpty();
+    return unverified > 0 && !expiryByKey.isEmpty();
   }
 
   /** Looks up the next {@code limit} elements, and returns whether one is missing. */
-  boolean findsLoss(NftMaps maps, MapShape map, int limit) throws IOException {
+  boolean detectMissingElement(NftMaps maps, MapShape map, int limit) throws IOException {
     long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;
     Map<Bytes, Long> next = new LinkedHashMap<>();
-    Iterator<Map.Entry<Bytes, Long>> each = ends.entrySet().iterator();
+    Iterator<Map.Entry<Bytes, Long>> each = expiryByKey.entrySet().iterator();
     for (; unverified > 0 && next.size() < limit && each.hasNext(); unverified--) {
       Map.Entry<Bytes, Long> entry = each.next();
       if (entry.getValue() > soonMs) {
@@ -73,7 +74,7 @@ final class ElementSample {
       }
       each.remove();
     }
-    ends.putAll(next);
+    expiryByKey.putAll(next);
     List<Bytes> keys = new ArrayList<>(next.keySet());
     return !keys.isEmpty() && maps.get(map, keys).size() < keys.size();
   }

@@ -26,19 +26,19 @@ final class ElementWriter {
    * The number of elements per transaction. A chunk takes a few milliseconds, and the leadership
    * fence is checked before each.
    */
-  static final int CHUNK = 500;
+  static final int CHUNK_SIZE = 500;
 
   /**
    * The tolerance for comparing expiry times, because the kernel counts in ticks and a lookup takes
    * time.
    */
-  static final long SLACK_MS = 50;
+  static final long EXPIRY_TOLERANCE_MS = 50;
 
   /**
    * The maximum number of attempts per element. Each retry halves the batch, so the last attempts
    * send the element alone.
    */
-  private static final int TRIES = 20;
+  private static final int MAX_ATTEMPTS = 20;
 
   /**
    * If a write takes longer than this, the expiry times of its elements are checked and corrected.
@@ -54,7 +54,7 @@ final class ElementWriter {
   private final NftMaps maps;
   private final MapShape map;
   private final WriteOrder.Fence fence;
-  private final Map<Bytes, Element> there;
+  private final Map<Bytes, Element> existing;
   private final List<Element> written = new ArrayList<>();
   private final Map<Element, String> failed = new IdentityHashMap<>();
   private int inPlace;
@@ -70,13 +70,13 @@ final class ElementWriter {
   /**
    * Creates a writer for one map.
    *
-   * @param there the elements known to be in the map, by key; the writer updates this collection
+   * @param existing the elements known to be in the map, by key; the writer updates this collection
    */
-  ElementWriter(NftMaps maps, MapShape map, WriteOrder.Fence fence, Map<Bytes, Element> there) {
+  ElementWriter(NftMaps maps, MapShape map, WriteOrder.Fence fence, Map<Bytes, Element> existing) {
     this.maps = maps;
     this.map = map;
     this.fence = fence;
-    this.there = there;
+    this.existing = existing;
   }
 
   /** Returns the elements that were written. Packets may have changed them since. */
@@ -93,17 +93,17 @@ final class ElementWriter {
    * Returns the number of elements that were skipped because packets had already added or refreshed
    * them.
    */
-  int inPlace() {
+  int upToDateCount() {
     return inPlace;
   }
 
   /** Returns the number of elements that expired before they could be written. */
-  int expired() {
+  int expiredCount() {
     return expired;
   }
 
   /** Returns the number of elements that were not written because the map was full. */
-  int full() {
+  int noSpaceCount() {
     return full;
   }
 
@@ -112,25 +112,25 @@ final class ElementWriter {
    * means that the client used this host more recently, so the local backend wins. An element
    * without a timeout is static configuration and is always kept.
    */
-  static boolean isInPlace(Element wanted, Element there) {
-    long slack = there.data().equals(wanted.data()) ? SLACK_MS : 0;
-    return there.endMs() == 0 || there.endMs() + slack >= wanted.endMs();
+  static boolean isUpToDate(Element wanted, Element existing) {
+    long slack = existing.data().equals(wanted.data()) ? EXPIRY_TOLERANCE_MS : 0;
+    return existing.endMs() == 0 || existing.endMs() + slack >= wanted.endMs();
   }
 
   /**
    * Writes the elements in the given order.
    *
-   * @param traffic whether packets may be modifying the map; if so, existing elements are read
-   *     again just before they are replaced
+   * @param mayHaveTraffic whether packets may be modifying the map; if so, existing elements are
+   *     read again just before they are replaced
    */
-  void put(List<Element> elements, boolean traffic)
+  void put(List<Element> elements, boolean mayHaveTraffic)
       throws IOException, InterruptedException, FencedException {
-    for (int from = 0; from < elements.size(); from += CHUNK) {
-      List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK));
-      if (traffic) {
-        look(replaced(chunk));
+    for (int from = 0; from < elements.size(); from += CHUNK_SIZE) {
+      List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK_SIZE));
+      if (mayHaveTraffic) {
+        refreshFromKernel(existingKeys(chunk));
       }
-      put(due(chunk), 1);
+      put(selectPending(chunk), 1);
       done += chunk.size();
       isFull = full > 0;
     }
@@ -140,29 +140,29 @@ final class ElementWriter {
    * Writes one batch. A rejected batch is retried in halves, because a smaller batch is less likely
    * to conflict with packets.
    */
-  private void put(List<Element> some, int tries)
+  private void put(List<Element> batch, int tries)
       throws IOException, InterruptedException, FencedException {
-    if (some.isEmpty()) {
+    if (batch.isEmpty()) {
       return;
     }
-    check();
+    checkNotCancelled();
     long began = System.nanoTime();
-    List<Refusal> refusals = maps.write(map, replaced(some), some);
+    List<Refusal> refusals = maps.write(map, existingKeys(batch), batch);
     if (refusals.isEmpty()) {
       refusedInARow = 0;
-      written.addAll(some);
-      shorten(some, millisSince(began));
-    } else if (tries == TRIES) {
-      some.forEach(
+      written.addAll(batch);
+      correctLateExpiries(batch, millisSince(began));
+    } else if (tries == MAX_ATTEMPTS) {
+      batch.forEach(
           each ->
               failed.put(
                   each,
                   "every attempt to write the element conflicted with a concurrent change to it"));
     } else {
-      List<Element> rest = due(withoutRefused(some, refusals));
+      List<Element> rest = selectPending(withoutRefused(batch, refusals));
       int half = rest.size() / 2;
       put(rest.subList(0, half), tries + 1);
-      put(due(rest.subList(half, rest.size())), tries + 1);
+      put(selectPending(rest.subList(half, rest.size())), tries + 1);
     }
   }
 
@@ -171,30 +171,30 @@ final class ElementWriter {
    * An element whose excess is larger than that delay was refreshed by a packet, and is left
    * unchanged.
    */
-  private void shorten(List<Element> sent, long tookMs)
+  private void correctLateExpiries(List<Element> sent, long tookMs)
       throws IOException, InterruptedException, FencedException {
     long lateMs = tookMs;
-    for (int tries = 1; lateMs > SLOW_MS && tries < TRIES; tries++) {
-      look(sent.stream().map(Element::key).toList());
+    for (int tries = 1; lateMs > SLOW_MS && tries < MAX_ATTEMPTS; tries++) {
+      refreshFromKernel(sent.stream().map(Element::key).toList());
       long most = lateMs + SLOW_MS;
-      List<Element> late = sent.stream().filter(each -> isLate(each, most)).toList();
+      List<Element> late = sent.stream().filter(each -> expiresTooLate(each, most)).toList();
       if (late.isEmpty()) {
         return;
       }
-      check();
+      checkNotCancelled();
       long began = System.nanoTime();
-      if (maps.write(map, replaced(late), late).isEmpty()) {
+      if (maps.write(map, existingKeys(late), late).isEmpty()) {
         lateMs = millisSince(began);
       }
     }
   }
 
-  private boolean isLate(Element wanted, long mostMs) {
-    Element here = there.get(wanted.key());
-    if (here == null || !here.data().equals(wanted.data())) {
+  private boolean expiresTooLate(Element wanted, long mostMs) {
+    Element current = existing.get(wanted.key());
+    if (current == null || !current.data().equals(wanted.data())) {
       return false;
     }
-    long late = here.endMs() - wanted.endMs();
+    long late = current.endMs() - wanted.endMs();
     return late > SLOW_MS && late <= mostMs;
   }
 
@@ -206,57 +206,57 @@ final class ElementWriter {
   int remove(Collection<Bytes> keys) throws IOException, InterruptedException, FencedException {
     List<Bytes> all = List.copyOf(keys);
     int gone = 0;
-    for (int from = 0; from < all.size(); from += CHUNK) {
-      List<Bytes> rest = all.subList(from, Math.min(all.size(), from + CHUNK));
+    for (int from = 0; from < all.size(); from += CHUNK_SIZE) {
+      List<Bytes> rest = all.subList(from, Math.min(all.size(), from + CHUNK_SIZE));
       for (int tries = 1; !rest.isEmpty(); tries++) {
-        check();
+        checkNotCancelled();
         List<Refusal> refusals = maps.write(map, rest, List.of());
         if (refusals.isEmpty()) {
           gone += rest.size();
-          rest.forEach(there::remove);
+          rest.forEach(existing::remove);
           break;
         }
-        if (tries == TRIES) {
+        if (tries == MAX_ATTEMPTS) {
           throw new IOException("the kernel refuses to delete elements: " + refusals.get(0).why());
         }
-        look(rest);
-        rest = rest.stream().filter(there::containsKey).toList();
+        refreshFromKernel(rest);
+        rest = rest.stream().filter(existing::containsKey).toList();
       }
     }
     return gone;
   }
 
   /** Looks up the given keys in the kernel and updates the cached elements. */
-  void look(Collection<Bytes> keys) throws IOException {
+  void refreshFromKernel(Collection<Bytes> keys) throws IOException {
     if (!keys.isEmpty()) {
       List<Element> found = maps.get(map, keys);
-      keys.forEach(there::remove);
-      found.forEach(each -> there.put(each.key(), each));
+      keys.forEach(existing::remove);
+      found.forEach(each -> existing.put(each.key(), each));
     }
   }
 
-  private List<Bytes> replaced(List<Element> by) {
-    return by.stream().map(Element::key).filter(there::containsKey).toList();
+  private List<Bytes> existingKeys(List<Element> by) {
+    return by.stream().map(Element::key).filter(existing::containsKey).toList();
   }
 
   /**
    * Returns the elements that still need writing. Replacements come first, because new elements
    * earlier in the transaction could otherwise take their space in a full map.
    */
-  private List<Element> due(List<Element> some) {
+  private List<Element> selectPending(List<Element> batch) {
     long now = System.currentTimeMillis();
-    List<Element> due = new ArrayList<>(some.size());
-    List<Element> missing = new ArrayList<>(some.size());
-    for (Element each : some) {
-      Element here = there.get(each.key());
-      if (here != null && isInPlace(each, here)) {
+    List<Element> due = new ArrayList<>(batch.size());
+    List<Element> missing = new ArrayList<>(batch.size());
+    for (Element each : batch) {
+      Element current = existing.get(each.key());
+      if (current != null && isUpToDate(each, current)) {
         inPlace++;
       } else if (each.endMs() <= now) {
         expired++;
-      } else if (here == null && isFull) {
+      } else if (current == null && isFull) {
         full++;
       } else {
-        (here == null ? missing : due).add(each);
+        (current == null ? missing : due).add(each);
       }
     }
     due.addAll(missing);
@@ -290,7 +290,7 @@ final class ElementWriter {
       }
     }
     if (changed) {
-      look(rest.stream().map(Element::key).toList());
+      refreshFromKernel(rest.stream().map(Element::key).toList());
     }
     return rest;
   }
@@ -315,7 +315,7 @@ final class ElementWriter {
     return sent.get(0).key();
   }
 
-  private void check() throws InterruptedException, FencedException {
+  private void checkNotCancelled() throws InterruptedException, FencedException {
     String where = "after " + done + " elements of map " + map.name();
     if (Thread.interrupted()) {
       throw new InterruptedException("the write was interrupted " + where);

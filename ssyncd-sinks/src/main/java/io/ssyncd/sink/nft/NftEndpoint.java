@@ -7,7 +7,7 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapsOpener;
@@ -36,7 +36,7 @@ public final class NftEndpoint implements Endpoint {
   private static final Duration PROGRAM_INTERVAL = Duration.ofSeconds(5);
 
   private final NftSource source;
-  private final SharedMaps maps;
+  private final SharedNftConnection maps;
   private final NftSink sink;
   private final NftReadiness check;
   private final ReadinessPoller readiness;
@@ -48,15 +48,15 @@ public final class NftEndpoint implements Endpoint {
 
   /** Creates an endpoint that accesses the maps through {@code opener}. */
   NftEndpoint(NftConfig config, MapsOpener opener) {
-    this.maps = new SharedMaps(opener);
-    WrittenMaps written = new WrittenMaps(maps);
-    this.source = new NftSource(config, opener, written::isAnew, written::record);
+    this.maps = new SharedNftConnection(opener);
+    WrittenNftMapTracker written = new WrittenNftMapTracker(maps);
+    this.source = new NftSource(config, opener, written::wasRecreated, written::lastWrittenRecord);
     this.sink = new NftSink(config, maps, written, source::has);
     this.check =
         new NftReadiness(
             config,
             opener,
-            new Forwarding(Path.of("/proc/sys/net")),
+            new IpForwardingSettings(Path.of("/proc/sys/net")),
             new ProcTables(RecentConfig.defaults().procDir()));
     this.readiness =
         new ReadinessPoller(
@@ -104,12 +104,12 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return sink.forget(keys);
+    return sink.deleteElements(keys);
   }
 
   @Override
   public void compare(TableView table) {
-    sink.compare(table);
+    sink.checkForMissingMaps(table);
   }
 
   /**
@@ -118,16 +118,16 @@ public final class NftEndpoint implements Endpoint {
    */
   @Override
   public Optional<Warning> unprepared() {
-    return sink.lacking()
+    return sink.missingMapsWarning()
         .filter(
             lacking ->
                 Stream.concat(source.status().warnings().stream(), sink.warnings().stream())
-                    .noneMatch(said -> said.code().equals(lacking.code())));
+                    .noneMatch(existing -> existing.code().equals(lacking.code())));
   }
 
   @Override
   public boolean takesIn(Scope other) {
-    return sink.takesIn(other);
+    return sink.importsFrom(other);
   }
 
   @Override

@@ -8,7 +8,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.FieldTypes;
 import io.ssyncd.source.nft.HostMaps;
@@ -63,7 +63,9 @@ public final class NftEndpoints implements EndpointFactory {
 
   @Override
   public List<Warning> checkHost() {
-    return new NftHostCheck(config, HostMaps::open, new Forwarding(Path.of("/proc/sys/net"))).run();
+    return new NftHostCheck(
+            config, HostMaps::open, new IpForwardingSettings(Path.of("/proc/sys/net")))
+        .run();
   }
 
   @Override
@@ -76,7 +78,7 @@ public final class NftEndpoints implements EndpointFactory {
     if (!(key instanceof OpaqueKey its)) {
       return Fields.NONE;
     }
-    List<Object> fields = new ArrayList<>(List.of("key", ElementText.key(key)));
+    List<Object> fields = new ArrayList<>(List.of("key", NftElementFormatter.formatKey(key)));
     Optional<FieldTypes> type = NftEntry.keyType(key);
     if (type.isPresent()) {
       List<String> texts = type.get().texts(NftEntry.registers(its));
@@ -98,7 +100,7 @@ public final class NftEndpoints implements EndpointFactory {
             entry ->
                 Fields.of(
                     "text",
-                    ElementText.value(
+                    NftElementFormatter.formatValue(
                         entry.dataType(), entry.data(), entry.endMs(), System.currentTimeMillis()),
                     "endMs",
                     entry.endMs(),

@@ -2,7 +2,7 @@ package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;
@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
  * Checks the {@code nft} configuration section against this host before the daemon starts. Unlike
  * {@link NftReadiness}, it does not know the replicated records, and it lists every problem.
  */
-record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) {
+record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings forwarding) {
 
   List<Warning> run() {
     List<Warning> all = new ArrayList<>();
@@ -27,23 +27,24 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
       Set<String> names = kernel.all().stream().map(MapShape::name).collect(Collectors.toSet());
       for (String glob : config.maps().unfit(names)) {
         all.add(
-            missing(
+            missingWarning(
                 "nft.maps",
                 glob,
                 "this member can neither replicate nor restore the elements of the missing map"));
       }
       for (String set : new TreeSet<>(config.backends().values())) {
         if (!names.contains(set)) {
-          all.add(missing("nft.backends", set, "this member cannot check which backends exist"));
+          all.add(
+              missingWarning("nft.backends", set, "this member cannot check which backends exist"));
         }
       }
       for (String table : farmTables(names)) {
         TableRules rules = kernel.rules(table).orElse(null);
-        if (rules != null && forwarding.blocks(rules, Forwarding.Family.IPV4)) {
-          all.add(notForwarded(table, "IPv4", "net.ipv4.ip_forward"));
+        if (rules != null && forwarding.blocks(rules, IpForwardingSettings.Family.IPV4)) {
+          all.add(forwardingOffWarning(table, "IPv4", "net.ipv4.ip_forward"));
         }
-        if (rules != null && forwarding.blocks(rules, Forwarding.Family.IPV6)) {
-          all.add(notForwarded(table, "IPv6", "net.ipv6.conf.all.forwarding"));
+        if (rules != null && forwarding.blocks(rules, IpForwardingSettings.Family.IPV6)) {
+          all.add(forwardingOffWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }
     } catch (IOException e) {
@@ -66,13 +67,13 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  private static Warning missing(String key, String name, String effect) {
+  private static Warning missingWarning(String key, String name, String effect) {
     return WarningCatalogue.NFT_MAP_MISSING.with(
         "%s names \"%s\", which this host lacks, so %s. Load the farm's rules, or correct the name."
             .formatted(key, name, effect));
   }
 
-  private static Warning notForwarded(String table, String family, String setting) {
+  private static Warning forwardingOffWarning(String table, String family, String setting) {
     return WarningCatalogue.FORWARDING_OFF.with(
         "%1$s forwarding is off, so the farm in table %2$s cannot send %1$s clients to backends on other hosts. Set %3$s = 1."
             .formatted(family, table, setting));

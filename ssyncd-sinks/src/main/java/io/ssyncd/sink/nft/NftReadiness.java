@@ -4,7 +4,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.MapShape;
@@ -45,11 +45,11 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private final NftConfig config;
   private final MapsOpener opener;
-  private final ClusterMaps scopes;
-  private final Backends backends;
-  private final Forwarding forwarding;
+  private final NftMapScopes scopes;
+  private final NftBackendSets backends;
+  private final IpForwardingSettings forwarding;
   private final TableFiles recentTables;
-  private final MapFit fit;
+  private final NftMapCompatibilityCheck fit;
 
   private @Nullable NftMaps kernel;
   private boolean unreadable;
@@ -68,14 +68,17 @@ final class NftReadiness implements ReadinessPoller.Check {
    *     been migrated from iptables
    */
   NftReadiness(
-      NftConfig config, MapsOpener opener, Forwarding forwarding, TableFiles recentTables) {
+      NftConfig config,
+      MapsOpener opener,
+      IpForwardingSettings forwarding,
+      TableFiles recentTables) {
     this.config = config;
     this.opener = opener;
-    this.scopes = new ClusterMaps(config);
-    this.backends = new Backends(config.backends());
+    this.scopes = new NftMapScopes(config);
+    this.backends = new NftBackendSets(config.backends());
     this.forwarding = forwarding;
     this.recentTables = recentTables;
-    this.fit = new MapFit(scopes);
+    this.fit = new NftMapCompatibilityCheck(scopes);
   }
 
   @Override
@@ -94,30 +97,30 @@ final class NftReadiness implements ReadinessPoller.Check {
           "nftables cannot be read (" + WarningCatalogue.NFT_UNAVAILABLE.code() + ")");
     }
     unreadable = false;
-    Set<String> held = scopes.held(table);
+    Set<String> mapsWithRecords = scopes.mapsWithRecords(table);
     Set<String> unmigrated = unmigratedTables();
     Readiness result = Readiness.READY;
-    Set<String> expected = new TreeSet<>(held);
+    Set<String> expected = new TreeSet<>(mapsWithRecords);
     expected.addAll(config.maps().unfit(selected.keySet()));
     expected.addAll(selected.keySet());
     for (String name : expected) {
       MapShape map = selected.get(name);
-      Readiness found = map == null ? missing(name) : check(map, held, table);
+      Readiness found = map == null ? missing(name) : check(map, mapsWithRecords, table);
       boolean isGlob = name.contains("*") || name.contains("?");
       if (found.isProblem()
-          && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(table(name)))) {
+          && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(tableOf(name)))) {
         found =
             Readiness.notReady(
                     "this host has not yet moved the farm from iptables to nftables: "
                         + found.reason())
                 .asDeliberate();
       }
-      result = result.worse(found);
+      result = result.worseOf(found);
     }
     for (Scope scope : table.counts().keySet()) {
-      if (scope.kind() == Kind.NFT && !scopes.selects(scope.name())) {
+      if (scope.kind() == Kind.NFT && !scopes.isSelected(scope.name())) {
         result =
-            result.worse(
+            result.worseOf(
                 Readiness.notReady("nft.maps does not include the replicated map " + scope.name())
                     .asDeliberate());
       }
@@ -130,40 +133,42 @@ final class NftReadiness implements ReadinessPoller.Check {
     return Readiness.unavailable("the map " + name + " is missing");
   }
 
-  private Readiness check(MapShape map, Set<String> held, TableView table) throws IOException {
-    boolean hasRecords = held.contains(map.name());
+  private Readiness check(MapShape map, Set<String> mapsWithRecords, TableView table)
+      throws IOException {
+    boolean hasRecords = mapsWithRecords.contains(map.name());
     if (map.objection().isPresent()) {
       // A glob may also match static configuration sets. Those are no problem unless they have
       // records or are named literally.
-      return hasRecords || config.maps().unfit(others(map)).contains(map.name())
+      return hasRecords || config.maps().unfit(otherMapNames(map)).contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
           : Readiness.READY;
     }
-    Optional<TableRules> active = rules.getOrDefault(table(map.name()), Optional.empty());
-    Readiness result = active.isEmpty() ? Readiness.READY : checkRules(map, active.get(), held);
+    Optional<TableRules> active = rules.getOrDefault(tableOf(map.name()), Optional.empty());
+    Readiness result =
+        active.isEmpty() ? Readiness.READY : checkRules(map, active.get(), mapsWithRecords);
     String emptySet = emptyBackendSets.get(map.name());
     if (hasRecords && emptySet != null) {
-      result = result.worse(Readiness.notReady("the set of backends " + emptySet + " is empty"));
+      result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
     }
-    return hasRecords ? result.worse(fit.check(map, table)) : result;
+    return hasRecords ? result.worseOf(fit.check(map, table)) : result;
   }
 
-  private Set<String> others(MapShape map) {
+  private Set<String> otherMapNames(MapShape map) {
     Set<String> names = new HashSet<>(selected.keySet());
     names.remove(map.name());
     return names;
   }
 
-  private Readiness checkRules(MapShape map, TableRules active, Set<String> held)
+  private Readiness checkRules(MapShape map, TableRules active, Set<String> mapsWithRecords)
       throws IOException {
-    String table = table(map.name());
-    if (!uses(active, map.name())) {
+    String table = tableOf(map.name());
+    if (!usesMap(active, map.name())) {
       // A site that serves one address family may keep the other family's map without its rules.
       boolean spare =
-          !held.contains(map.name())
+          !mapsWithRecords.contains(map.name())
               && selected.keySet().stream()
-                  .anyMatch(other -> table(other).equals(table) && uses(active, other));
+                  .anyMatch(other -> tableOf(other).equals(table) && usesMap(active, other));
       return spare
           ? Readiness.READY
           : Readiness.unavailable("no active rule uses the map " + map.name());
@@ -184,11 +189,12 @@ final class NftReadiness implements ReadinessPoller.Check {
     // required only for a version that has clients. If the table has no clients at all, IPv4 is
     // assumed.
     boolean inUse =
-        held.contains(map.name())
-            || (held.stream().noneMatch(other -> table(other).equals(table))
+        mapsWithRecords.contains(map.name())
+            || (mapsWithRecords.stream().noneMatch(other -> tableOf(other).equals(table))
                 && !(ipv6 && active.dnat4()));
     if (inUse
-        && forwarding.blocks(active, ipv6 ? Forwarding.Family.IPV6 : Forwarding.Family.IPV4)) {
+        && forwarding.blocks(
+            active, ipv6 ? IpForwardingSettings.Family.IPV6 : IpForwardingSettings.Family.IPV4)) {
       return Readiness.unavailable(
           "forwarding is off (%s = 0), but the farm in the table %s needs it"
               .formatted(ipv6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward", table));
@@ -206,8 +212,8 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     try {
       return recentTables.names().stream()
-          .flatMap(name -> scopes.of(Scope.table(name)).stream())
-          .map(map -> table(map.name()))
+          .flatMap(name -> scopes.targetMaps(Scope.table(name)).stream())
+          .map(map -> tableOf(map.name()))
           .collect(Collectors.toSet());
     } catch (NoSuchFileException e) {
       return Set.of(); // xt_recent is not loaded.
@@ -225,13 +231,13 @@ final class NftReadiness implements ReadinessPoller.Check {
     rules.clear();
     emptyBackendSets.clear();
     for (MapShape map : maps.all()) {
-      if (scopes.selects(map.name())) {
+      if (scopes.isSelected(map.name())) {
         selected.put(map.name(), map);
-        String table = table(map.name());
+        String table = tableOf(map.name());
         if (!rules.containsKey(table)) {
           rules.put(table, maps.rules(table));
         }
-        backends.emptySet(map, maps).ifPresent(set -> emptyBackendSets.put(map.name(), set));
+        backends.findEmptySet(map, maps).ifPresent(set -> emptyBackendSets.put(map.name(), set));
       }
     }
     generation = current;
@@ -241,10 +247,10 @@ final class NftReadiness implements ReadinessPoller.Check {
   private Map<String, Boolean> findOptionalParts() {
     Map<String, Boolean> parts = new HashMap<>();
     for (String map : selected.keySet()) {
-      String table = table(map);
+      String table = tableOf(map);
       TableRules active = rules.getOrDefault(table, Optional.empty()).orElse(null);
       if (active != null) {
-        parts.put("an active rule that uses the map " + map, uses(active, map));
+        parts.put("an active rule that uses the map " + map, usesMap(active, map));
         parts.put("an IPv4 dnat rule in the table " + table, active.dnat4());
         parts.put("an IPv6 dnat rule in the table " + table, active.dnat6());
         if (active.dnat4() || active.dnat6()) {
@@ -264,12 +270,12 @@ final class NftReadiness implements ReadinessPoller.Check {
     return optionalParts;
   }
 
-  private static boolean uses(TableRules active, String map) {
-    return active.usedMaps().contains(map.substring(table(map).length() + 1));
+  private static boolean usesMap(TableRules active, String map) {
+    return active.usedMaps().contains(map.substring(tableOf(map).length() + 1));
   }
 
   /** Returns the {@code FAMILY TABLE} prefix of a full map name. */
-  private static String table(String map) {
+  private static String tableOf(String map) {
     int end = map.indexOf(' ', map.indexOf(' ') + 1);
     return end < 0 ? map : map.substring(0, end);
   }

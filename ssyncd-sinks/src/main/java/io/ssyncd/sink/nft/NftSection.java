@@ -50,7 +50,7 @@ public final class NftSection {
     if (globs.isEmpty() && nft.bool("enabled", false)) {
       nft.wrong("maps", "is missing: " + NO_MAPS);
     }
-    globs.forEach(glob -> check(nft, "maps", glob, "a map"));
+    globs.forEach(glob -> validateName(nft, "maps", glob, "a map"));
     MapGlobs maps = new MapGlobs(globs);
     return new NftEndpoints(
         new NftConfig(
@@ -59,12 +59,12 @@ public final class NftSection {
                 "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
             nft.integer("refresh-percent", 10, 1, 50),
             nft.word("conntrack", NewFlows.AUTO, NewFlows.class) == NewFlows.AUTO,
-            backends(nft.section("backends")),
-            fromRecent(nft.section("from-recent"), maps)),
-        twice(globs));
+            readBackendSets(nft.section("backends")),
+            readFromRecent(nft.section("from-recent"), maps)),
+        duplicateWarnings(globs));
   }
 
-  private static List<Warning> twice(List<String> globs) {
+  private static List<Warning> duplicateWarnings(List<String> globs) {
     return globs.stream()
         .filter(glob -> Collections.frequency(globs, glob) > 1)
         .distinct()
@@ -80,7 +80,7 @@ public final class NftSection {
   /**
    * Reports a configuration error unless the name or glob has the form {@code FAMILY TABLE NAME}.
    */
-  private static void check(KindSettings in, String key, String name, String what) {
+  private static void validateName(KindSettings in, String key, String name, String what) {
     if (!GLOB.matcher(name).matches()) {
       in.wrong(
           key,
@@ -94,12 +94,12 @@ public final class NftSection {
     }
   }
 
-  private static Map<String, String> backends(KindSettings backends) {
+  private static Map<String, String> readBackendSets(KindSettings backends) {
     Map<String, String> sets = new LinkedHashMap<>();
     for (String glob : backends.names()) {
       String set = backends.string(glob, "");
-      check(backends, glob, glob, "maps");
-      check(backends, glob, set, "the backend set");
+      validateName(backends, glob, glob, "maps");
+      validateName(backends, glob, set, "the backend set");
       if (isGlob(set)) {
         backends.wrong(glob, "must name one set, not a glob: \"" + set + "\"");
       }
@@ -108,10 +108,10 @@ public final class NftSection {
     return sets;
   }
 
-  private static Map<String, RecentTables> fromRecent(KindSettings fromRecent, MapGlobs maps) {
+  private static Map<String, RecentTables> readFromRecent(KindSettings fromRecent, MapGlobs maps) {
     Map<String, RecentTables> all = new LinkedHashMap<>();
     for (String map : fromRecent.names()) {
-      check(fromRecent, map, map, "a map");
+      validateName(fromRecent, map, map, "a map");
       if (isGlob(map)) {
         fromRecent.wrong(map, "must name one map, not a glob");
       } else if (!maps.match(map)) {

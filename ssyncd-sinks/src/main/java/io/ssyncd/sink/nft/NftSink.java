@@ -42,27 +42,31 @@ import org.slf4j.LoggerFactory;
 public final class NftSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(NftSink.class);
 
-  private final SharedMaps maps;
-  private final ClusterMaps scopes;
-  private final Backends backends;
-  private final BiPredicate<MapShape, Bytes> seen;
-  private final Causes causes;
-  private final WrittenMaps written;
+  private final SharedNftConnection maps;
+  private final NftMapScopes scopes;
+  private final NftBackendSets backends;
+  private final BiPredicate<MapShape, Bytes> seenByPoller;
+  private final NftWarningChecker warningChecker;
+  private final WrittenNftMapTracker written;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.NFT);
-  private volatile Optional<Warning> lacking = Optional.empty();
+  private volatile Optional<Warning> missingMapsWarning = Optional.empty();
 
   /**
    * Creates the sink.
    *
-   * @param seen tests whether the poller is running and found the key in its last scan of the map
+   * @param seenByPoller tests whether the poller is running and found the key in its last scan of
+   *     the map
    */
   NftSink(
-      NftConfig config, SharedMaps maps, WrittenMaps written, BiPredicate<MapShape, Bytes> seen) {
+      NftConfig config,
+      SharedNftConnection maps,
+      WrittenNftMapTracker written,
+      BiPredicate<MapShape, Bytes> seenByPoller) {
     this.maps = maps;
-    this.scopes = new ClusterMaps(config);
-    this.backends = new Backends(config.backends());
-    this.seen = seen;
-    this.causes = new Causes(maps, scopes);
+    this.scopes = new NftMapScopes(config);
+    this.backends = new NftBackendSets(config.backends());
+    this.seenByPoller = seenByPoller;
+    this.warningChecker = new NftWarningChecker(maps, scopes);
     this.written = written;
   }
 
@@ -73,45 +77,45 @@ public final class NftSink implements SessionSink {
 
   @Override
   public List<Warning> warnings() {
-    return warnings.all(causes::isOver);
+    return warnings.all(warningChecker::isResolved);
   }
 
   /** Checks for maps that have replicated elements but do not exist on this host. */
-  void compare(TableView table) {
-    lacking = causes.missing(table, lacking);
+  void checkForMissingMaps(TableView table) {
+    missingMapsWarning = warningChecker.findMissingMaps(table, missingMapsWarning);
   }
 
   /** Returns the warning from the last check for missing maps, if there was one. */
-  Optional<Warning> lacking() {
-    return lacking;
+  Optional<Warning> missingMapsWarning() {
+    return missingMapsWarning;
   }
 
   @Override
   public boolean isOver(ScopeReport report) {
-    return causes.isOver(report);
+    return warningChecker.isResolved(report);
   }
 
   @Override
   public Set<Scope> emptied() {
-    return written.look();
+    return written.pollMapsToRewrite();
   }
 
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    WriteOrder ours = ours(order);
+    WriteOrder ours = toMapOrder(order);
     if (ours.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
-    causes.of(order.table());
+    warningChecker.setReplicatedState(order.table());
     warnings.begin();
     ScopeFailures failures = new ScopeFailures("map", "written");
     List<ScopeReport> reports;
     try {
-      reports = maps.use(in -> write(ours, in, failures));
+      reports = maps.runExclusively(in -> write(ours, in, failures));
     } catch (IOException e) {
       warnings.warn(
-          Causes.UNAVAILABLE,
+          NftWarningChecker.UNAVAILABLE,
           "",
           "Cannot access nftables, so no elements can be written: " + e.getMessage());
       throw e;
@@ -131,17 +135,17 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
       List<ScopeReport> unused =
-          write(
-              order); // Entries of xt_recent tables must be converted to map elements, which
-                      // requires a full write.
+          write(order); // Entries of xt_recent tables must be converted to map elements, which
+      // requires a full write.
       return;
     }
     Map<Scope, List<SessionRecord>> byMap =
         records.stream()
-            .filter(record -> scopes.selects(record.key().scopeName()))
+            .filter(record -> scopes.isSelected(record.key().scopeName()))
             .collect(Collectors.groupingBy(record -> record.key().scope()));
     for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
-      int unused = maps.use(in -> writeMerged(order, in, each.getKey(), each.getValue()));
+      int unused =
+          maps.runExclusively(in -> writeMerged(order, in, each.getKey(), each.getValue()));
     }
   }
 
@@ -153,19 +157,20 @@ public final class NftSink implements SessionSink {
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     ChangedRecords only = new ChangedRecords(records, Optional.of(List.of()), 0);
-    WantedElements wanted = new WantedElements(map, order.table(), only, Optional.empty(), tally);
-    return new MapWrite(in, map, order, wanted, key -> seen.test(map, key), tally)
-        .run(backends.of(map, in, tally));
+    NftDesiredElements wanted =
+        new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
+    return new NftMapSync(in, map, order, wanted, key -> seenByPoller.test(map, key), tally)
+        .run(backends.backendFilter(map, in, tally));
   }
 
   /**
    * Returns a copy of the write request that names only nftables maps. Each xt_recent table is
    * replaced with the maps that it fills.
    */
-  private WriteOrder ours(WriteOrder order) {
+  private WriteOrder toMapOrder(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
-            .flatMap(scope -> scopes.of(scope).stream())
+            .flatMap(scope -> scopes.targetMaps(scope).stream())
             .collect(Collectors.toSet());
     return new WriteOrder(
         order.table(), wanted, order.dryRun(), order.force(), order.fence(), order.routine());
@@ -183,7 +188,7 @@ public final class NftSink implements SessionSink {
       try {
         write(order, in, name, each.getValue()).ifPresent(reports::add);
       } catch (NoSuchFileException e) {
-        reports.add(missing(order, name));
+        reports.add(reportMissingMap(order, name));
       } catch (IOException e) {
         failures.add(name, e);
       }
@@ -202,9 +207,9 @@ public final class NftSink implements SessionSink {
       found.put(scope.name(), in.find(scope.name()));
     }
     if (order.scopes().isEmpty()) {
-      scopes.held(order.table()).forEach(name -> found.put(name, Optional.empty()));
+      scopes.mapsWithRecords(order.table()).forEach(name -> found.put(name, Optional.empty()));
       for (MapShape map : in.all()) {
-        if (scopes.selects(map.name())) {
+        if (scopes.isSelected(map.name())) {
           found.put(map.name(), Optional.of(map));
         }
       }
@@ -219,22 +224,24 @@ public final class NftSink implements SessionSink {
   private Optional<ScopeReport> write(
       WriteOrder order, NftMaps in, String name, Optional<MapShape> found)
       throws IOException, InterruptedException, FencedException {
-    if (found.isEmpty() || !scopes.selects(name)) {
-      return Optional.of(missing(order, name));
+    if (found.isEmpty() || !scopes.isSelected(name)) {
+      return Optional.of(reportMissingMap(order, name));
     }
     MapShape map = found.get();
     ScopeReport.Tally tally = new ScopeReport.Tally(new Scope(Kind.NFT, name));
     if (map.objection().isPresent()) {
-      int count = scopes.count(name, order.table());
+      int count = scopes.countRecords(name, order.table());
       String why = "the map " + name + " cannot hold replicated elements: " + map.objection().get();
       if (count > 0) {
         warnings.warn(
-            Causes.DIFFERS, name, count + " elements are not written, because " + why + ".");
+            NftWarningChecker.DIFFERS,
+            name,
+            count + " elements are not written, because " + why + ".");
       }
       return Optional.of(tally.refused(Reason.TYPE_DIFFERS, count, why).report())
           .filter(report -> count > 0);
     }
-    Optional<RecentClients> recent = scopes.recent(name);
+    Optional<RecentToNftConverter> recent = scopes.recentConverter(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
     // Only ssyncd's writes change a follower's map, so writing the changed records is enough. The
     // periodic request that names no map checks everything.
@@ -243,35 +250,40 @@ public final class NftSink implements SessionSink {
     ChangedRecords changed =
         order.scopes().isEmpty() || held.isEmpty()
             ? ChangedRecords.all(records)
-            : ChangedRecords.since(written.records(map), held);
-    WantedElements wanted = new WantedElements(map, order.table(), changed, recent, tally);
+            : ChangedRecords.since(written.lastWrittenRecords(map), held);
+    NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
-      refuseStrangers(map, recent.get(), order, in, tally);
+      reportOtherIpVersionClients(map, recent.get(), order, in, tally);
     }
-    MapWrite write = new MapWrite(in, map, order, wanted, key -> seen.test(map, key), tally);
-    long elements = write.run(backends.of(map, in, tally));
-    ScopeReport report = tally.unchanged(changed.same()).report();
+    NftMapSync write =
+        new NftMapSync(in, map, order, wanted, key -> seenByPoller.test(map, key), tally);
+    long elements = write.run(backends.backendFilter(map, in, tally));
+    ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.add(map, report.complete() ? held : Map.of());
-      write.update(written.sample(map));
+      write.updateSample(written.sample(map));
     }
     warn(map, Math.max(elements, records.size()), report);
-    return Optional.of(order.routine() ? report : logged(report));
+    return Optional.of(order.routine() ? report : logReport(report));
   }
 
   /** Reports xt_recent clients as refused if no map on this host accepts their IP version. */
-  private void refuseStrangers(
-      MapShape map, RecentClients recent, WriteOrder order, NftMaps in, ScopeReport.Tally tally)
+  private void reportOtherIpVersionClients(
+      MapShape map,
+      RecentToNftConverter recent,
+      WriteOrder order,
+      NftMaps in,
+      ScopeReport.Tally tally)
       throws IOException {
-    for (String sibling : scopes.siblings(map.name())) {
+    for (String sibling : scopes.mapsWithSameRecentTables(map.name())) {
       if (in.find(sibling).filter(its -> !its.key().equals(map.key())).isPresent()) {
         return;
       }
     }
-    if (RecentClients.fit(map)) {
+    if (RecentToNftConverter.isAddressToMarkMap(map)) {
       tally.refused(
           Reason.TYPE_DIFFERS,
-          recent.strangers(map, order.table()),
+          recent.countOtherIpVersion(map, order.table()),
           "the map accepts only "
               + map.key()
               + " keys, so ssyncd skips clients of the other IP version (IPv4 or IPv6) when it"
@@ -286,7 +298,7 @@ public final class NftSink implements SessionSink {
     if (differ > 0) {
       String example = report.examples().stream().findFirst().orElse("");
       warnings.warn(
-          Causes.DIFFERS,
+          NftWarningChecker.DIFFERS,
           map.name(),
           differ
               + " elements do not fit the type of the nftables map "
@@ -294,9 +306,9 @@ public final class NftSink implements SessionSink {
               + " and are not written. Example: "
               + Redaction.quote(example));
     }
-    if (Causes.isNearlyFull(map, elements)) {
+    if (NftWarningChecker.isNearlyFull(map, elements)) {
       warnings.warn(
-          Causes.FULL,
+          NftWarningChecker.FULL,
           map.name(),
           "The nftables map "
               + map.name()
@@ -310,20 +322,21 @@ public final class NftSink implements SessionSink {
    * Raises a warning for a missing or unselected map, and returns a report in which all of its
    * records are refused.
    */
-  private ScopeReport missing(WriteOrder order, String name) {
-    int count = scopes.count(name, order.table());
+  private ScopeReport reportMissingMap(WriteOrder order, String name) {
+    int count = scopes.countRecords(name, order.table());
     String why =
-        scopes.selects(name)
+        scopes.isSelected(name)
             ? "the nftables map " + name + " does not exist"
             : "nft.maps does not include the map " + name;
-    warnings.warn(Causes.MISSING, name, count + " elements are not written, because " + why + ".");
+    warnings.warn(
+        NftWarningChecker.MISSING, name, count + " elements are not written, because " + why + ".");
     return new ScopeReport.Tally(new Scope(Kind.NFT, name))
         .refused(Reason.TABLE_MISSING, count, why)
         .note(why)
         .report();
   }
 
-  private static ScopeReport logged(ScopeReport report) {
+  private static ScopeReport logReport(ScopeReport report) {
     log.info(
         "Write to {} finished: {} written, {} unchanged, {} removed, {} refused, {} mismatched on"
             + " read-back, {} only in the kernel.",
@@ -347,8 +360,8 @@ public final class NftSink implements SessionSink {
    * Returns whether records of another kind, such as the entries of an xt_recent table, are written
    * into this host's maps.
    */
-  boolean takesIn(Scope other) {
-    return other.kind() != Kind.NFT && !scopes.of(other).isEmpty();
+  boolean importsFrom(Scope other) {
+    return other.kind() != Kind.NFT && !scopes.targetMaps(other).isEmpty();
   }
 
   /**
@@ -361,7 +374,7 @@ public final class NftSink implements SessionSink {
           List<MapShape> all = new ArrayList<>(in.all());
           all.removeIf(
               map ->
-                  !scopes.selects(map.name())
+                  !scopes.isSelected(map.name())
                       || map.objection().isPresent()
                       || !wanted.isEmpty() && !wanted.contains(new Scope(Kind.NFT, map.name())));
           return erasure.clear(all);
@@ -372,21 +385,22 @@ public final class NftSink implements SessionSink {
    * Deletes the given elements from the local maps. This is the local part of the {@code purge}
    * command.
    */
-  int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return erase((in, erasure) -> erasure.forget(keys));
+  int deleteElements(Collection<SessionKey> keys) throws IOException, InterruptedException {
+    return erase((in, erasure) -> erasure.deleteElements(keys));
   }
 
   @FunctionalInterface
-  private interface Erasing<T> {
-    T by(NftMaps in, MapErasure erasure) throws IOException, InterruptedException, FencedException;
+  private interface EraseOperation<T> {
+    T apply(NftMaps in, NftMapEraser erasure)
+        throws IOException, InterruptedException, FencedException;
   }
 
-  private <T> T erase(Erasing<T> what) throws IOException, InterruptedException {
+  private <T> T erase(EraseOperation<T> what) throws IOException, InterruptedException {
     try {
-      return maps.use(
+      return maps.runExclusively(
           in -> {
             written.forgetSamples();
-            return what.by(in, new MapErasure(in));
+            return what.apply(in, new NftMapEraser(in));
           });
     } catch (FencedException e) {
       throw new IllegalStateException("an operation that cannot be cancelled was cancelled", e);

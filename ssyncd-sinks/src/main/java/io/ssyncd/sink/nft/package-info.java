@@ -1,8 +1,8 @@
 /**
  * Writes replicated elements into nftables maps with their remaining lifetime. Start with {@link
- * NftSink}. {@code WantedElements} holds the replicated elements for a map. {@code MapWrite}
+ * NftSink}. {@code NftDesiredElements} holds the replicated elements for a map. {@code NftMapSync}
  * updates the map in chunks through an {@code ElementWriter}, and verifies the result. {@code
- * MapErasure} deletes elements at an operator's request.
+ * NftMapEraser} deletes elements at an operator's request.
  */
 @NullMarked
 package io.ssyncd.sink.nft;

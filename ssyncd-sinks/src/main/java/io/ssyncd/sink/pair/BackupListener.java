@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * threads.
  */
 public final class BackupListener implements AutoCloseable {
-  private static final long LOOK_MILLIS = 500;
+  private static final long POLL_INTERVAL_MS = 500;
 
   /**
    * Limits the data that the kernel buffers per backup. Further changes wait in ssyncd's queue,
@@ -48,7 +48,7 @@ public final class BackupListener implements AutoCloseable {
    * The pause after a failed accept, which prevents a busy loop when the process has run out of
    * file descriptors.
    */
-  private static final Duration AFTER_FAILURE = Duration.ofMillis(100);
+  private static final Duration ACCEPT_RETRY_DELAY = Duration.ofMillis(100);
 
   private static final Logger log = LoggerFactory.getLogger(BackupListener.class);
 
@@ -56,13 +56,13 @@ public final class BackupListener implements AutoCloseable {
   private final TableView table;
   private final Changes changes;
   private final Stamps stamps;
-  private final HostRecords known;
-  private final BackupCounters counters = new BackupCounters();
-  private final RepeatedFailure complaints = new RepeatedFailure();
-  private final Set<BackupLink> links = ConcurrentHashMap.newKeySet();
+  private final HostRecords localRecords;
+  private final LegacyBackupCounters counters = new LegacyBackupCounters();
+  private final RepeatedFailure warningLimiter = new RepeatedFailure();
+  private final Set<LegacyBackupConnection> links = ConcurrentHashMap.newKeySet();
   private final ScheduledExecutorService thread =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("old-backups"));
-  private final BooleanSupplier leads;
+  private final BooleanSupplier isLeader;
   private volatile @Nullable ServerSocket server;
   private volatile String problem = "";
   private volatile boolean closed;
@@ -85,32 +85,33 @@ public final class BackupListener implements AutoCloseable {
       TableView table,
       Changes changes,
       Stamps stamps,
-      BooleanSupplier leads) {
-    this(config, table, changes, stamps, HostRecords.NONE, leads);
+      BooleanSupplier isLeader) {
+    this(config, table, changes, stamps, HostRecords.NONE, isLeader);
   }
 
   /**
    * Creates a listener that opens its port whenever this member is the leader.
    *
-   * @param known translates replicated sessions to the indexes of this host's Pound
-   * @param leads returns whether this member is the leader and has applied all committed entries;
-   *     polled twice per second and after {@link #look}
+   * @param localRecords translates replicated sessions to the indexes of this host's Pound
+   * @param isLeader returns whether this member is the leader and has applied all committed
+   *     entries; polled twice per second and after {@link #look}
    */
   public BackupListener(
       BackupListenerConfig config,
       TableView table,
       Changes changes,
       Stamps stamps,
-      HostRecords known,
-      BooleanSupplier leads) {
+      HostRecords localRecords,
+      BooleanSupplier isLeader) {
     this.config = config;
     this.table = table;
     this.changes = changes;
     this.stamps = stamps;
-    this.known = known;
-    this.leads = leads;
+    this.localRecords = localRecords;
+    this.isLeader = isLeader;
     ScheduledFuture<?> unused =
-        thread.scheduleWithFixedDelay(this::look, LOOK_MILLIS, LOOK_MILLIS, TimeUnit.MILLISECONDS);
+        thread.scheduleWithFixedDelay(
+            this::look, POLL_INTERVAL_MS, POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
   }
 
   /**
@@ -119,7 +120,7 @@ public final class BackupListener implements AutoCloseable {
    */
   public void look() {
     try {
-      thread.execute(this::lookAfterAll);
+      thread.execute(this::updateListenerState);
     } catch (RejectedExecutionException e) {
       log.debug(
           "Skipped checking whether to serve legacy backups, because the listener for them has been"
@@ -133,12 +134,12 @@ public final class BackupListener implements AutoCloseable {
     return new BackupFigures(
         server != null,
         links.size(),
-        links.stream().mapToInt(BackupLink::waiting).max().orElse(0),
+        links.stream().mapToInt(LegacyBackupConnection::queuedChanges).max().orElse(0),
         config.maxWaiting(),
         counters.frames(),
         counters.notSent(),
         counters.dropped(),
-        counters.oneService());
+        counters.wereMultipleServicesSent());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -155,14 +156,14 @@ public final class BackupListener implements AutoCloseable {
                   + " changes were not sent to legacy backups, because the legacy protocol cannot"
                   + " carry a listener, service or backend ID over 255."));
     }
-    if (links.stream().anyMatch(BackupLink::lacks)) {
+    if (links.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.with(
-              counters.notSent().get(BackupFrames.NO_PLACE)
+              counters.notSent().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.oneService() && !links.isEmpty()) {
+    if (counters.wereMultipleServicesSent() && !links.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.with(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
@@ -172,15 +173,15 @@ public final class BackupListener implements AutoCloseable {
     return all;
   }
 
-  private void lookAfterAll() {
+  private void updateListenerState() {
     try {
-      boolean wanted = !closed && leads.getAsBoolean();
+      boolean wanted = !closed && isLeader.getAsBoolean();
       if (wanted && server == null) {
         open();
       } else if (!wanted && server != null) {
-        shut(closed ? "ssyncd is shutting down" : "this member is no longer the leader");
+        stopServing(closed ? "ssyncd is shutting down" : "this member is no longer the leader");
       }
-      dropThoseThatHaveTo();
+      removeFailedConnections();
     } catch (RuntimeException e) {
       log.error("Unexpected error while managing the connections of legacy backups.", e);
     }
@@ -221,18 +222,18 @@ public final class BackupListener implements AutoCloseable {
     while (!from.isClosed()) {
       try {
         Socket socket = from.accept();
-        InetAddress who = socket.getInetAddress();
-        if (config.allow().stream().noneMatch(range -> range.contains(who))) {
+        InetAddress remoteAddress = socket.getInetAddress();
+        if (config.allow().stream().noneMatch(range -> range.contains(remoteAddress))) {
           refuse(socket, "stranger");
         } else if (links.size() >= BackupListenerConfig.MAX_BACKUPS) {
           refuse(socket, "too-many");
         } else {
-          begin(socket, from);
+          startConnection(socket, from);
         }
       } catch (IOException e) {
         if (!from.isClosed()) {
-          complain("Cannot accept a connection from a legacy backup: " + e);
-          LockSupport.parkNanos(AFTER_FAILURE.toNanos());
+          warnRateLimited("Cannot accept a connection from a legacy backup: " + e);
+          LockSupport.parkNanos(ACCEPT_RETRY_DELAY.toNanos());
         }
       }
     }
@@ -241,8 +242,8 @@ public final class BackupListener implements AutoCloseable {
   /**
    * Logs a warning with rate limiting, because unauthorized hosts can connect any number of times.
    */
-  private void complain(String what) {
-    long count = complaints.toSay(System.nanoTime());
+  private void warnRateLimited(String what) {
+    long count = warningLimiter.toSay(System.nanoTime());
     if (count > 0) {
       log.warn(
           "{}{}", what, count == 1 ? "" : " (" + count + " occurrences since the last warning)");
@@ -250,11 +251,13 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /** Starts serving a connection that was accepted on the server socket {@code from}. */
-  void begin(Socket socket, ServerSocket from) throws IOException {
+  void startConnection(Socket socket, ServerSocket from) throws IOException {
     socket.setTcpNoDelay(true);
     socket.setKeepAlive(true);
     socket.setSendBufferSize(SEND_BUFFER_BYTES);
-    BackupLink link = new BackupLink(socket, table, stamps, known, counters, config.maxWaiting());
+    LegacyBackupConnection link =
+        new LegacyBackupConnection(
+            socket, table, stamps, localRecords, counters, config.maxWaiting());
     links.add(link);
     if (from.isClosed()) {
       // The thread that closed the server socket may have closed all connections before this one
@@ -266,13 +269,13 @@ public final class BackupListener implements AutoCloseable {
     // stream of changes.
     changes.onApplied(link);
     log.info("The legacy backup {} has connected.", link.name());
-    Threads.startDaemon("old-backup-hear", link::hear);
-    Threads.startDaemon("old-backup-tell", link::tell);
+    Threads.startDaemon("old-backup-hear", link::receiveLoop);
+    Threads.startDaemon("old-backup-tell", link::sendLoop);
   }
 
   private void refuse(Socket socket, String why) throws IOException {
-    counters.dropped(why);
-    complain(
+    counters.countDisconnect(why);
+    warnRateLimited(
         "Refused a connection from "
             + socket.getRemoteSocketAddress()
             + " on the port for legacy backups (reason: "
@@ -281,11 +284,11 @@ public final class BackupListener implements AutoCloseable {
     socket.close();
   }
 
-  private void dropThoseThatHaveTo() {
-    for (BackupLink link : links) {
-      String why = link.isClosed() ? null : link.toDrop(config.patience().toNanos());
+  private void removeFailedConnections() {
+    for (LegacyBackupConnection link : links) {
+      String why = link.isClosed() ? null : link.disconnectReason(config.patience().toNanos());
       if (why != null) {
-        counters.dropped(why);
+        counters.countDisconnect(why);
         log.warn(
             "Disconnected the legacy backup {} (reason: {}). It must reconnect to get a full dump.",
             link.name(),
@@ -299,11 +302,11 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  private void shut(String why) {
+  private void stopServing(String why) {
     log.info("Stopped serving legacy backups, because {}.", why);
     closeQuietly(server);
     server = null;
-    for (BackupLink link : links) {
+    for (LegacyBackupConnection link : links) {
       link.close();
     }
   }

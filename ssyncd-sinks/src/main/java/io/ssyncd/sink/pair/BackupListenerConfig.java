@@ -19,7 +19,7 @@ public record BackupListenerConfig(
   public static final int MAX_BACKUPS = 8;
 
   private static final int MAX_WAITING = 1 << 18;
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration DEFAULT_WRITE_TIMEOUT = Duration.ofSeconds(30);
 
   public BackupListenerConfig {
     allow = List.copyOf(allow);
@@ -31,11 +31,11 @@ public record BackupListenerConfig(
 
   /** Creates settings with the default queue limit and write timeout. */
   public BackupListenerConfig(InetSocketAddress listen, List<AddressRange> allow) {
-    this(listen, allow, MAX_WAITING, PATIENCE);
+    this(listen, allow, MAX_WAITING, DEFAULT_WRITE_TIMEOUT);
   }
 
   /** Returns a copy with the given queue limit and write timeout. */
-  public BackupListenerConfig withBounds(int waiting, Duration longest) {
-    return new BackupListenerConfig(listen, allow, waiting, longest);
+  public BackupListenerConfig withBounds(int waiting, Duration writeTimeout) {
+    return new BackupListenerConfig(listen, allow, waiting, writeTimeout);
   }
 }

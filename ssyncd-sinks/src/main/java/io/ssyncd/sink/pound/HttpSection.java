@@ -21,10 +21,10 @@ public final class HttpSection {
   /**
    * Parses the section and returns the endpoint factory for the farms.
    *
-   * @param most the maximum number of replicated sessions
+   * @param maxSessions the maximum number of replicated sessions
    * @param data the daemon's data directory
    */
-  public static PoundEndpoints read(KindSettings http, int most, Path data) {
+  public static PoundEndpoints read(KindSettings http, int maxSessions, Path data) {
     Path socketDir = http.path("socket-dir", "/tmp");
     String pattern = http.string("config-pattern", "/etc/pound/%s.cfg");
     if (!pattern.contains("%s") || pattern.replace("%s", "").contains("%")) {
@@ -42,42 +42,42 @@ public final class HttpSection {
       }
       KindSettings tool = section.section("poundctl");
       if (tool.present()) {
-        tools.put(farm, tool(tool));
+        tools.put(farm, readPoundctl(tool));
       }
     }
     return new PoundEndpoints(
-        links(http, socketDir, most),
+        readLinkConfig(http, socketDir, maxSessions),
         configurations,
         pattern,
         tools,
         Optional.of(data.resolve("pound")));
   }
 
-  private static Function<String, PoundLinkConfig> links(
-      KindSettings http, Path socketDir, int most) {
+  private static Function<String, PoundLinkConfig> readLinkConfig(
+      KindSettings http, Path socketDir, int maxSessions) {
     Optional<String> user = http.string("user");
     Duration hold =
         http.duration("delete-hold", Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(1));
     Duration quiet =
         http.duration(
             "dump-quiet", Duration.ofMillis(500), Duration.ofMillis(50), Duration.ofMinutes(1));
-    Thinning thinning = thinning(http.section("thinning"));
+    Thinning thinning = readRefreshThrottle(http.section("thinning"));
     Adopt adopt = http.word("adopt", Adopt.NEWER, Adopt.class);
     return farm ->
         PoundLinkConfig.of(farm)
             .withSocketDirectory(socketDir)
             .withUser(user)
-            .withMaxSessions(most)
+            .withMaxSessions(maxSessions)
             .withDeleteHold(hold)
             .withDumpQuiet(quiet)
             .withThinning(thinning)
             .withAdopt(adopt);
   }
 
-  private static PoundctlTool tool(KindSettings poundctl) {
+  private static PoundctlTool readPoundctl(KindSettings poundctl) {
     return new PoundctlTool(
-        absolute(poundctl, "program"),
-        absolute(poundctl, "socket"),
+        readAbsolutePath(poundctl, "program"),
+        readAbsolutePath(poundctl, "socket"),
         poundctl.duration(
             "timeout",
             PoundctlTool.DEFAULT_TIMEOUT,
@@ -89,7 +89,7 @@ public final class HttpSection {
    * Reads a required path. It must be absolute, so that it does not depend on the daemon's working
    * directory.
    */
-  private static Path absolute(KindSettings poundctl, String key) {
+  private static Path readAbsolutePath(KindSettings poundctl, String key) {
     String text = poundctl.required(key);
     Path path = poundctl.path(key, "/");
     if (!text.isEmpty() && !path.isAbsolute()) {
@@ -98,7 +98,7 @@ public final class HttpSection {
     return path;
   }
 
-  private static Thinning thinning(KindSettings thinning) {
+  private static Thinning readRefreshThrottle(KindSettings thinning) {
     Thinning fallback = Thinning.DEFAULT;
     Duration least =
         thinning.duration("least", fallback.least(), Duration.ofSeconds(1), Duration.ofHours(1));

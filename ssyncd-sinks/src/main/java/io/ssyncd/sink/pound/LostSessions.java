@@ -14,16 +14,16 @@ import org.jspecify.annotations.Nullable;
 /** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
 final class LostSessions {
   /** Rewriting this many sessions would use much of the one second that a failover may take. */
-  private static final int MANY = 2_000;
+  private static final int FAILOVER_DELAY_THRESHOLD = 2_000;
 
   private final PoundLink link;
-  private final ChangedSessions pending;
+  private final DirtySessionKeys pending;
   private final AtomicInteger count = new AtomicInteger();
 
   /** The replicated state if this member was a standby at its last write; otherwise null. */
   private volatile @Nullable TableView standbyTable;
 
-  LostSessions(PoundLink link, ChangedSessions pending) {
+  LostSessions(PoundLink link, DirtySessionKeys pending) {
     this.link = link;
     this.pending = pending;
   }
@@ -48,7 +48,7 @@ final class LostSessions {
     long nowMs = link.config().clock().clusterMillis();
     if (table == null
         || farm == null
-        || ChangedSessions.records(Set.of(key), table, farm).stream()
+        || DirtySessionKeys.lookUpRecords(Set.of(key), table, farm).stream()
             .anyMatch(record -> farm.refusal((HttpSession) record, nowMs) != Reason.EXPIRED)) {
       pending.add(key);
       count.incrementAndGet();
@@ -57,6 +57,6 @@ final class LostSessions {
 
   /** Returns whether this standby's Pound has lost enough sessions to delay a failover. */
   boolean wouldDelayTakeover() {
-    return standbyTable != null && count.get() >= MANY;
+    return standbyTable != null && count.get() >= FAILOVER_DELAY_THRESHOLD;
   }
 }

@@ -49,7 +49,7 @@ public final class PoundEndpoint implements Endpoint {
    * How often the clock is checked for steps. Followers check too, because they may soon become
    * leader.
    */
-  private static final long CLOCK_MS = 1000;
+  private static final long CLOCK_CHECK_INTERVAL_MS = 1000;
 
   private static final long REFRESH_MS = 5_000;
 
@@ -57,13 +57,13 @@ public final class PoundEndpoint implements Endpoint {
    * How often the leader polls Pound for disabled services and backends. A change within this time
    * before the leader fails is lost.
    */
-  private static final long MAINTENANCE_MS = 2_000;
+  private static final long MAINTENANCE_POLL_MS = 2_000;
 
   /** How often a follower checks whether a failed poundctl works again. */
-  private static final long ASK_AGAIN_MS = 15_000;
+  private static final long POUNDCTL_RETRY_MS = 15_000;
 
-  private static final long MOST_TICK_MS = 500;
-  private static final long MOST_DEAF_CHECK_MS = 1_000;
+  private static final long MAX_TICK_MS = 500;
+  private static final long MAX_EVENT_PROBE_POLL_MS = 1_000;
 
   private final PoundLinkConfig config;
   private final ScheduledThreadPoolExecutor worker;
@@ -71,10 +71,10 @@ public final class PoundEndpoint implements Endpoint {
   private final PoundSource source;
   private final PoundSink sink;
   private final Optional<MaintenanceLink> maintenance;
-  private final Misfits misfits;
+  private final UnmappableSessions unmappableSessions;
   private final PoundMonitor monitor;
   private final ReadinessPoller liveness;
-  private final ReadinessPoller misfitScan;
+  private final ReadinessPoller unmappableScan;
 
   /**
    * Starts connecting to Pound in the background.
@@ -118,32 +118,40 @@ public final class PoundEndpoint implements Endpoint {
     this.source = new PoundSource(link, worker);
     this.maintenance = tool.map(found -> new MaintenanceLink(link, found, kept));
     this.sink = new PoundSink(link, tool, maintenance);
-    this.misfits = new Misfits(link);
-    sink.whenChanged(misfits::changed);
+    this.unmappableSessions = new UnmappableSessions(link);
+    sink.setChangeListener(unmappableSessions::onMutationsApplied);
     this.monitor = new PoundMonitor(link);
     this.liveness =
         ReadinessPoller.withFixedInterval(
             "the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::checkLiveness);
-    this.misfitScan =
+    this.unmappableScan =
         new ReadinessPoller(
-            "the sessions of " + config.farm(), ReadinessPoller.INTERVAL, this::scanMisfits);
-    repeat(farm::refresh, REFRESH_MS);
-    repeat(sink::lookAtTool, REFRESH_MS);
-    repeat(() -> config.clock().millis(), CLOCK_MS);
-    repeat(source::tick, Math.max(1, Math.min(MOST_TICK_MS, config.deleteHold().toMillis() / 4)));
-    repeat(source::expire, config.expiry().interval().toMillis());
-    repeat(link::askDeafAgain, Math.min(MOST_DEAF_CHECK_MS, config.deafCheck().least().toMillis()));
-    maintenance.ifPresent(known -> repeat(() -> look(known), MAINTENANCE_MS));
-    maintenance.ifPresent(known -> repeat(() -> askAgain(known), ASK_AGAIN_MS));
+            "the sessions of " + config.farm(),
+            ReadinessPoller.INTERVAL,
+            this::scanUnmappableSessions);
+    schedulePeriodically(farm::refresh, REFRESH_MS);
+    schedulePeriodically(sink::checkPoundctl, REFRESH_MS);
+    schedulePeriodically(() -> config.clock().millis(), CLOCK_CHECK_INTERVAL_MS);
+    schedulePeriodically(
+        source::tick, Math.max(1, Math.min(MAX_TICK_MS, config.deleteHold().toMillis() / 4)));
+    schedulePeriodically(source::expire, config.expiry().interval().toMillis());
+    schedulePeriodically(
+        link::askDeafAgain,
+        Math.min(MAX_EVENT_PROBE_POLL_MS, config.deafCheck().least().toMillis()));
+    maintenance.ifPresent(
+        known -> schedulePeriodically(() -> pollDisabledBackends(known), MAINTENANCE_POLL_MS));
+    maintenance.ifPresent(
+        known -> schedulePeriodically(() -> retryPoundctl(known), POUNDCTL_RETRY_MS));
     link.open();
   }
 
-  private void repeat(Runnable task, long everyMs) {
+  private void schedulePeriodically(Runnable task, long everyMs) {
     var unused =
-        worker.scheduleWithFixedDelay(() -> guarded(task), everyMs, everyMs, TimeUnit.MILLISECONDS);
+        worker.scheduleWithFixedDelay(
+            () -> runLoggingErrors(task), everyMs, everyMs, TimeUnit.MILLISECONDS);
   }
 
-  private void look(MaintenanceLink known) {
+  private void pollDisabledBackends(MaintenanceLink known) {
     try {
       if (source.reporting()) {
         known.look();
@@ -153,7 +161,7 @@ public final class PoundEndpoint implements Endpoint {
     }
   }
 
-  private void askAgain(MaintenanceLink known) {
+  private void retryPoundctl(MaintenanceLink known) {
     try {
       if (!source.reporting()) {
         known.askAgain();
@@ -167,7 +175,7 @@ public final class PoundEndpoint implements Endpoint {
    * Runs a task and logs any runtime exception, because a scheduled task that throws is never run
    * again.
    */
-  private void guarded(Runnable task) {
+  private void runLoggingErrors(Runnable task) {
     try {
       task.run();
     } catch (RuntimeException e) {
@@ -188,18 +196,18 @@ public final class PoundEndpoint implements Endpoint {
     return sink;
   }
 
-  /** Pound cannot delete sessions; see {@link #compareAfterDrop}. */
+  /** Pound cannot delete sessions; see {@link #resyncAfterDeletion}. */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
-    compareAfterDrop();
+    resyncAfterDeletion();
     return Collections.emptySortedMap();
   }
 
-  /** Pound cannot delete sessions; see {@link #compareAfterDrop}. */
+  /** Pound cannot delete sessions; see {@link #resyncAfterDeletion}. */
   @Override
   public int forget(Collection<SessionKey> keys) {
     if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
-      compareAfterDrop();
+      resyncAfterDeletion();
     }
     return 0;
   }
@@ -209,7 +217,7 @@ public final class PoundEndpoint implements Endpoint {
    * cluster. Otherwise the next request of such a client would be throttled as a mere refresh, and
    * its session would not be replicated again.
    */
-  private void compareAfterDrop() {
+  private void resyncAfterDeletion() {
     if (source.reporting()) {
       source.resync();
     }
@@ -237,44 +245,46 @@ public final class PoundEndpoint implements Endpoint {
         known == null || !(key instanceof HttpKey http) ? null : known.service(http);
     return service == null
         || service.type() == SessionType.BASIC
-        || key instanceof HttpKey http && UserAndPassword.is(http.key());
+        || key instanceof HttpKey http && BasicAuthCredentials.matches(http.key());
   }
 
   @Override
   public Optional<SessionKey> here(SessionKey kept) {
-    return farm(kept).map(known -> known.positions((HttpKey) kept));
+    return farmConfigFor(kept).map(known -> known.positions((HttpKey) kept));
   }
 
   @Override
   public Optional<SessionRecord> here(SessionRecord kept) {
-    return farm(kept.key()).map(known -> known.place((HttpSession) kept).session());
+    return farmConfigFor(kept.key()).map(known -> known.place((HttpSession) kept).session());
   }
 
   @Override
   public Optional<SessionKey> kept(SessionKey here) {
-    return farm(here).flatMap(known -> known.labelled((HttpKey) here));
+    return farmConfigFor(here).flatMap(known -> known.labelled((HttpKey) here));
   }
 
   @Override
   public Optional<SessionRecord> kept(SessionRecord here) {
-    return farm(here.key()).flatMap(known -> known.labelled((HttpSession) here));
+    return farmConfigFor(here.key()).flatMap(known -> known.labelled((HttpSession) here));
   }
 
   @Override
   public Fields part(SessionKey kept) {
-    return farm(kept).map(known -> known.shown((HttpKey) kept)).orElse(Fields.NONE);
+    return farmConfigFor(kept).map(known -> known.shown((HttpKey) kept)).orElse(Fields.NONE);
   }
 
   @Override
   public Fields target(SessionRecord kept) {
-    return farm(kept.key()).map(known -> known.shown((HttpSession) kept)).orElse(Fields.NONE);
+    return farmConfigFor(kept.key())
+        .map(known -> known.shown((HttpSession) kept))
+        .orElse(Fields.NONE);
   }
 
   /**
    * Returns the farm's Pound configuration. Empty if it is unknown, or if the key is not a Pound
    * session key.
    */
-  private Optional<PoundFarm> farm(SessionKey key) {
+  private Optional<PoundFarm> farmConfigFor(SessionKey key) {
     return key instanceof HttpKey ? Optional.ofNullable(link.farm().farm()) : Optional.empty();
   }
 
@@ -295,31 +305,36 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public void learnMaintenance(Bytes leaders) {
-    maintenance.ifPresent(known -> worker.execute(() -> guarded(() -> known.learn(leaders))));
+    maintenance.ifPresent(
+        known -> worker.execute(() -> runLoggingErrors(() -> known.learn(leaders))));
   }
 
   @Override
   public Optional<Warning> unprepared() {
-    return link.farm().unprepared().or(misfits::warning);
+    return link.farm().unprepared().or(unmappableSessions::warning);
   }
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    Readiness polled = liveness.get(table).worse(misfitScan.get(table)).worse(misfits.readiness());
-    return Optional.of(polled.worse(monitor.connectionState()));
+    Readiness polled =
+        liveness
+            .get(table)
+            .worseOf(unmappableScan.get(table))
+            .worseOf(unmappableSessions.readiness());
+    return Optional.of(polled.worseOf(monitor.connectionState()));
   }
 
   /**
-   * Runs the scan and always returns READY. The real result is read from {@link Misfits#readiness},
-   * because it depends on the current Raft role.
+   * Runs the scan and always returns READY. The real result is read from {@link
+   * UnmappableSessions#readiness}, because it depends on the current Raft role.
    */
-  private Readiness scanMisfits(TableView table) {
-    misfits.check(table);
+  private Readiness scanUnmappableSessions(TableView table) {
+    unmappableSessions.check(table);
     return Readiness.READY;
   }
 
   private Readiness checkLiveness(TableView table) {
-    return monitor.check().worse(checkConfigurationIsKnown(table));
+    return monitor.check().worseOf(checkConfigurationIsKnown(table));
   }
 
   /** No session can be written to a Pound whose configuration is unknown. */
@@ -336,13 +351,13 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public void learnLeadersConfiguration(Optional<String> digest) {
-    misfits.learnLeadersDigest(digest);
+    unmappableSessions.learnLeadersDigest(digest);
   }
 
   @Override
   public void close() {
     liveness.close();
-    misfitScan.close();
+    unmappableScan.close();
     source.stop();
     link.close();
     worker.shutdownNow();

@@ -27,7 +27,7 @@ public final class PoundEndpoints implements EndpointFactory {
   private final Map<String, Path> configurations;
   private final String pattern;
   private final Map<String, PoundctlTool> tools;
-  private final Optional<Path> kept;
+  private final Optional<Path> cacheDirectory;
 
   /** Creates a factory whose farms verify writes with a session dump only, without poundctl. */
   public PoundEndpoints(
@@ -62,16 +62,16 @@ public final class PoundEndpoints implements EndpointFactory {
    * @param pattern the pound.cfg path for other farms, with {@code %s} for the farm's name; empty
    *     for none
    * @param tools the poundctl settings of the farms whose writes poundctl should also verify
-   * @param kept a private directory that caches the configuration that each Pound loaded, so that
-   *     it is still known after pound.cfg changes and the daemon restarts
+   * @param cacheDirectory a private directory that caches the configuration that each Pound loaded,
+   *     so that it is still known after pound.cfg changes and the daemon restarts
    */
   public PoundEndpoints(
       Function<String, PoundLinkConfig> links,
       Map<String, Path> configurations,
       String pattern,
       Map<String, PoundctlTool> tools,
-      Optional<Path> kept) {
-    this.kept = kept;
+      Optional<Path> cacheDirectory) {
+    this.cacheDirectory = cacheDirectory;
     this.links = links;
     this.configurations = Collections.unmodifiableMap(new TreeMap<>(configurations));
     this.pattern = pattern;
@@ -92,7 +92,7 @@ public final class PoundEndpoints implements EndpointFactory {
         links.apply(feed.name()),
         configuration(feed.name()),
         Optional.ofNullable(tools.get(feed.name())),
-        kept);
+        cacheDirectory);
   }
 
   /** Returns the connection and replication settings for a farm's Pound. */
@@ -107,7 +107,7 @@ public final class PoundEndpoints implements EndpointFactory {
 
   @Override
   public List<Warning> objections() {
-    return FarmObjections.to(configurations, tools);
+    return PoundFarmConfigCheck.findWarnings(configurations, tools);
   }
 
   @Override

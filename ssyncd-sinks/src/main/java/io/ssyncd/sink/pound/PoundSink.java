@@ -37,9 +37,9 @@ import org.slf4j.LoggerFactory;
  * Writes missing and outdated sessions into a farm's Pound. A write that an operator requests takes
  * a dump, sends the differences, and verifies them with a second dump. It never takes more than
  * two, because dumps under load have crashed Pound 2.8a.15. If configured, poundctl also verifies
- * the write; see {@link ReadBack}. Standby sync compares only changed sessions and usually needs no
- * dump; see {@link HeldSessions}. A promotion does the same, and verifies in the background; see
- * {@link PromotionReadBack}.
+ * the write; see {@link PoundWriteVerifier}. Standby sync compares only changed sessions and
+ * usually needs no dump; see {@link PoundSessionView}. A promotion does the same, and verifies in
+ * the background; see {@link PromotionReadBack}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
  * because an invalid service index crashes Pound. Pound cannot delete sessions, so those that are
@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While Pound processes a written session, it drops its clients' session events. Every write
  * that may have overlapped with traffic is therefore followed by a dump, at the latest by a {@link
- * CatchUpDump}.
+ * CatchUpDumpScheduler}.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
@@ -56,33 +56,33 @@ public final class PoundSink implements SessionSink {
    * A dump that is younger than this is reused. This mostly applies to the dump taken right after
    * connecting.
    */
-  private static final Duration FRESH = Duration.ofSeconds(2);
+  private static final Duration MAX_DUMP_AGE = Duration.ofSeconds(2);
 
   /**
    * The maximum number of sessions that a promotion rewrites only for a slightly newer timestamp;
-   * see {@link WritePlan}.
+   * see {@link PoundWritePlan}.
    */
-  private static final int REFRESHES = 1_000;
+  private static final int MAX_PROMOTION_REFRESHES = 1_000;
 
   /**
    * The maximum number of sessions that one standby sync write rewrites only for a slightly newer
    * timestamp.
    */
-  private static final int ROUTINE_REFRESHES = 100;
+  private static final int MAX_STANDBY_SYNC_REFRESHES = 100;
 
   private final PoundLink link;
   private final Feed feed;
   private final Scope scope;
   private final Optional<PoundctlReadBack> tool;
   private final Optional<MaintenanceLink> maintenance;
-  private final ChangedSessions changed;
+  private final DirtySessionKeys changed;
   private final LostSessions lost;
-  private final HeldSessions held;
+  private final PoundSessionView held;
   private final SessionWriter writer;
-  private final PromotionReadBack afterwards;
+  private final PromotionReadBack promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
-  private final ReentrantLock writing = new ReentrantLock();
-  private final CatchUpDump catchUp;
+  private final ReentrantLock writeLock = new ReentrantLock();
+  private final CatchUpDumpScheduler catchUp;
 
   /**
    * The number of sessions that Pound had but the replicated state lacked at the last full
@@ -111,12 +111,12 @@ public final class PoundSink implements SessionSink {
     this.feed = Feed.farm(link.config().farm());
     this.tool = tool.map(found -> new PoundctlReadBack(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
-    this.changed = new ChangedSessions(link.config().farm());
+    this.changed = new DirtySessionKeys(link.config().farm());
     this.lost = new LostSessions(link, changed);
-    this.held = new HeldSessions(link.mirror(), link.sent(), link.time());
-    this.afterwards = new PromotionReadBack(link, feed, this::goBy);
+    this.held = new PoundSessionView(link.mirror(), link.sent(), link.time());
+    this.promotionReadBack = new PromotionReadBack(link, feed, this::applyDump);
     this.writer = new SessionWriter(feed, held, link.time());
-    this.catchUp = new CatchUpDump(link, writing);
+    this.catchUp = new CatchUpDumpScheduler(link, writeLock);
     link.whenGone(lost::add);
   }
 
@@ -124,24 +124,24 @@ public final class PoundSink implements SessionSink {
    * Updates the view of Pound's sessions from a dump, and queues the written sessions that the dump
    * lacks for the next write.
    */
-  private void goBy(Dump dump) {
-    held.by(dump).forEach(lost::add);
+  private void applyDump(Dump dump) {
+    held.updateFromDump(dump).forEach(lost::add);
   }
 
   @Override
   public void changed(List<Mutation> mutations) {
-    changed.changed(mutations);
+    changed.onMutationsApplied(mutations);
     changeListener.accept(mutations);
   }
 
   /** Sets the one listener that also receives each call of {@link #changed}. */
-  void whenChanged(Consumer<List<Mutation>> listener) {
+  void setChangeListener(Consumer<List<Mutation>> listener) {
     changeListener = listener;
   }
 
   @Override
   public OptionalLong left() {
-    return writer.left();
+    return writer.remainingSessions();
   }
 
   @Override
@@ -174,9 +174,9 @@ public final class PoundSink implements SessionSink {
     try {
       link.farm().refresh();
       FarmFile.Description description = link.farm().describing(pound.peer());
-      goBy(look(pound, order));
+      applyDump(getOrRequestDump(pound, order));
       List<HttpSession> wanted =
-          WritePlan.of(
+          PoundWritePlan.of(
                   records,
                   held,
                   link.farm().readBy(pound.peer()),
@@ -185,7 +185,7 @@ public final class PoundSink implements SessionSink {
                   0,
                   changed::add,
                   new ScopeReport.Tally(scope))
-              .wanted();
+              .toWrite();
       if (!wanted.isEmpty()) {
         send(pound, wanted, order);
       }
@@ -196,13 +196,13 @@ public final class PoundSink implements SessionSink {
 
   private PoundConnection beginWrite() throws IOException, InterruptedException {
     PoundConnection pound = link.connection();
-    writing.lockInterruptibly();
+    writeLock.lockInterruptibly();
     return pound;
   }
 
   private void endWrite() {
     writer.writeEnded();
-    writing.unlock();
+    writeLock.unlock();
   }
 
   private void send(PoundConnection pound, List<HttpSession> sessions, WriteOrder order)
@@ -218,8 +218,8 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     link.farm().refresh();
     FarmFile.Description description = link.farm().describing(pound.peer());
-    Dump before = look(pound, order);
-    goBy(before);
+    Dump before = getOrRequestDump(pound, order);
+    applyDump(before);
     PoundFarm farm = link.farm().readBy(pound.peer());
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     if (order.dryRun()) {
@@ -229,20 +229,21 @@ public final class PoundSink implements SessionSink {
       // been written to.
       long clockErrorMs = link.time().errorMs();
       boolean afterClockStep = link.time().needsRewrite();
-      boolean some = (order.routine() || order.promotion()) && !link.isUnwritten();
+      boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
       lost.writeStarting(order);
-      Set<HttpKey> taken = changed.take();
+      Set<HttpKey> taken = changed.drain();
       boolean done = false;
       try {
-        WritePlan plan = plan(order, some ? taken : null, farm, description, tally, before);
-        carryOut(plan, pound, description.config(), order, tally);
+        PoundWritePlan plan =
+            plan(order, incremental ? taken : null, farm, description, tally, before);
+        executePlan(plan, pound, description.config(), order, tally);
         done = true;
         if (afterClockStep) {
-          link.time().rewritten(clockErrorMs);
+          link.time().markRewritten(clockErrorMs);
         }
       } finally {
         if (!done) {
-          changed.giveBack(some ? taken : null);
+          changed.requeue(incremental ? taken : null);
         }
       }
     }
@@ -250,7 +251,7 @@ public final class PoundSink implements SessionSink {
       link.sent().pruneIfDue();
     }
     if (farm != null) {
-      maintain(farm, order, tally);
+      syncDisabledBackends(farm, order, tally);
     }
     if (!order.dryRun()) {
       link.written(pound.peer().process());
@@ -263,7 +264,7 @@ public final class PoundSink implements SessionSink {
    *
    * @param only the keys to compare, or null to compare all sessions
    */
-  private WritePlan plan(
+  private PoundWritePlan plan(
       WriteOrder order,
       @Nullable Set<HttpKey> only,
       @Nullable PoundFarm farm,
@@ -274,11 +275,13 @@ public final class PoundSink implements SessionSink {
     List<SessionRecord> records =
         only == null
             ? order.table().records(scope)
-            : ChangedSessions.records(only, order.table(), farm);
+            : DirtySessionKeys.lookUpRecords(only, order.table(), farm);
     int refreshes =
-        order.routine() ? ROUTINE_REFRESHES : order.promotion() ? REFRESHES : Integer.MAX_VALUE;
-    WritePlan plan =
-        WritePlan.of(
+        order.routine()
+            ? MAX_STANDBY_SYNC_REFRESHES
+            : order.promotion() ? MAX_PROMOTION_REFRESHES : Integer.MAX_VALUE;
+    PoundWritePlan plan =
+        PoundWritePlan.of(
             records,
             held,
             farm,
@@ -288,28 +291,29 @@ public final class PoundSink implements SessionSink {
             order.dryRun() ? key -> {} : changed::add,
             tally);
     if (only == null) {
-      extra = Math.max(0, held.size() - plan.known());
+      extra = Math.max(0, held.size() - plan.presentCount());
     } else {
       int all = order.table().counts().getOrDefault(scope, 0);
       tally.unchanged(Math.max(0, all - records.size()));
     }
-    extra(extra, tally);
+    reportExtraSessions(extra, tally);
     if (order.dryRun()) {
-      tally.applied(plan.wanted().size());
-      new DryRun(records, farm, link.mirror(), before).describe(plan, extra > 0, tally);
-      DryRun.pending(link.farm().pending(), records, now, tally);
+      tally.applied(plan.toWrite().size());
+      new PoundDryRunReporter(records, farm, link.mirror(), before)
+          .describe(plan, extra > 0, tally);
+      PoundDryRunReporter.describeEffectOfRestart(link.farm().pending(), records, now, tally);
     }
     return plan;
   }
 
-  private void carryOut(
-      WritePlan plan,
+  private void executePlan(
+      PoundWritePlan plan,
       PoundConnection pound,
       @Nullable FarmConfig config,
       WriteOrder order,
       ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
-    List<HttpSession> wanted = plan.wanted();
+    List<HttpSession> wanted = plan.toWrite();
     if (!wanted.isEmpty()) {
       send(pound, wanted, order);
     }
@@ -317,7 +321,7 @@ public final class PoundSink implements SessionSink {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
       if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isFresh(last)) {
-        afterwards.begin(pound, wanted);
+        promotionReadBack.requestVerification(pound, wanted);
       }
     } else if (order.serving()) {
       tally.applied(wanted.size());
@@ -334,7 +338,7 @@ public final class PoundSink implements SessionSink {
   /**
    * Applies the enabled or disabled state of the leader's services and backends to the local Pound.
    */
-  private void maintain(PoundFarm farm, WriteOrder order, ScopeReport.Tally tally)
+  private void syncDisabledBackends(PoundFarm farm, WriteOrder order, ScopeReport.Tally tally)
       throws InterruptedException {
     if (maintenance.isPresent()) {
       List<String> changed =
@@ -358,26 +362,27 @@ public final class PoundSink implements SessionSink {
    * write; it must first learn whether Pound has traffic. A write to a serving Pound never requests
    * a dump if the last one succeeded.
    */
-  private Dump look(PoundConnection pound, WriteOrder order)
+  private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Dump last = pound.settled();
     if (order.serving() && last != null && last.liveness() != Dump.Liveness.DEAF) {
       return last;
     }
-    boolean telling = pound.isTelling();
+    boolean sendingEvents = pound.isTelling();
     boolean anyAge = order.dryRun() || order.routine() || order.promotion();
     if (last != null
-        && (telling || order.promotion())
+        && (sendingEvents || order.promotion())
         && last.proves()
         && (anyAge || isFresh(last))) {
       return last;
     }
     Duration pause = link.deafPause(pound);
     if (!pause.isZero()) {
-      throw deaf("; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
+      throw noSessionEventsError(
+          "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
-    Dump now = heard(pound.dump(!order.dryRun()));
-    if (order.routine() && !order.serving() && !telling) {
+    Dump now = requireSessionEvents(pound.dump(!order.dryRun()));
+    if (order.routine() && !order.serving() && !sendingEvents) {
       throw new FencedException(
           feed
               + ": writing sessions to Pound was skipped. Pound has sent no session events since an"
@@ -388,17 +393,17 @@ public final class PoundSink implements SessionSink {
   }
 
   private static boolean isFresh(Dump dump) {
-    return System.nanoTime() - dump.atNanos() < FRESH.toNanos();
+    return System.nanoTime() - dump.atNanos() < MAX_DUMP_AGE.toNanos();
   }
 
-  private Dump heard(Dump dump) throws IOException {
+  private Dump requireSessionEvents(Dump dump) throws IOException {
     if (dump.liveness() == Dump.Liveness.DEAF) {
-      throw deaf("");
+      throw noSessionEventsError("");
     }
     return dump;
   }
 
-  private IOException deaf(String when) {
+  private IOException noSessionEventsError(String when) {
     return new IOException(
         feed
             + ": Pound sends no session events (pound-deaf), so its sessions are unknown; restart"
@@ -406,7 +411,7 @@ public final class PoundSink implements SessionSink {
             + when);
   }
 
-  private void extra(long count, ScopeReport.Tally tally) {
+  private void reportExtraSessions(long count, ScopeReport.Tally tally) {
     tally.extra(count);
     if (count > 0) {
       tally.note(
@@ -433,26 +438,27 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = heard(pound.dumpWithCanary());
+      after = requireSessionEvents(pound.dumpWithCanary());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
           feed + ": " + all + " of " + all + " sessions were sent to Pound, but none was verified";
-      throw SessionWriter.calledOff(progress, e);
+      throw SessionWriter.cancellationException(progress, e);
     }
-    goBy(after);
+    applyDump(after);
     // poundctl always lists all sessions, which is too expensive for the frequent writes of standby
     // sync.
-    ReadBack.Listing listing =
-        tool.isEmpty() || routine ? null : tool.get().listing(sessions, tally);
-    ReadBack back =
-        new ReadBack(link.mirror(), after, listing, config, link.config().clock().clusterMillis());
-    sessions.forEach(session -> back.judge(session, tally));
+    PoundWriteVerifier.PoundctlListing listing =
+        tool.isEmpty() || routine ? null : tool.get().listSessions(sessions, tally);
+    PoundWriteVerifier back =
+        new PoundWriteVerifier(
+            link.mirror(), after, listing, config, link.config().clock().clusterMillis());
+    sessions.forEach(session -> back.verify(session, tally));
   }
 
   /** Checks whether poundctl can currently be run, and updates the warning. */
-  void lookAtTool() {
-    tool.ifPresent(PoundctlReadBack::look);
+  void checkPoundctl() {
+    tool.ifPresent(PoundctlReadBack::checkRunnable);
   }
 
   @Override
@@ -473,7 +479,7 @@ public final class PoundSink implements SessionSink {
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>(link.farm().warnings());
     tool.flatMap(PoundctlReadBack::warning).ifPresent(all::add);
-    afterwards.warning().ifPresent(all::add);
+    promotionReadBack.warning().ifPresent(all::add);
     maintenance.flatMap(MaintenanceLink::warning).ifPresent(all::add);
     return all;
   }

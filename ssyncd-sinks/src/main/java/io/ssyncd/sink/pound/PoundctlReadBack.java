@@ -26,10 +26,10 @@ final class PoundctlReadBack {
   /**
    * The warning about the last failure of poundctl, or null if it has recovered or never failed.
    */
-  private volatile @Nullable Warning failed;
+  private volatile @Nullable Warning lastFailure;
 
   /** Whether the last check found that poundctl cannot be run. */
-  private boolean unfit;
+  private boolean wasUnrunnable;
 
   PoundctlReadBack(Feed feed, PoundctlTool tool, int maxSessions) {
     this.feed = feed;
@@ -40,19 +40,20 @@ final class PoundctlReadBack {
   /**
    * Returns the backends that poundctl lists for the given sessions, or null if poundctl failed.
    */
-  ReadBack.@Nullable Listing listing(List<HttpSession> sessions, ScopeReport.Tally tally)
-      throws InterruptedException {
-    ReadBack.Listing listing = new ReadBack.Listing(feed.name(), sessions);
+  PoundWriteVerifier.@Nullable PoundctlListing listSessions(
+      List<HttpSession> sessions, ScopeReport.Tally tally) throws InterruptedException {
+    PoundWriteVerifier.PoundctlListing listing =
+        new PoundWriteVerifier.PoundctlListing(feed.name(), sessions);
     try {
       poundctl.list(listing);
-      failed = null;
+      lastFailure = null;
       return listing;
     } catch (IOException e) {
       String text =
           feed
               + ": poundctl failed, so the write was verified only with a session dump: "
               + e.getMessage();
-      failed = WarningCatalogue.POUNDCTL_FAILED.with(text);
+      lastFailure = WarningCatalogue.POUNDCTL_FAILED.with(text);
       log.warn(text);
       tally.note(text);
       return null;
@@ -63,23 +64,23 @@ final class PoundctlReadBack {
    * Checks whether poundctl can be run, so that a problem is reported without waiting for the next
    * write.
    */
-  void look() {
+  void checkRunnable() {
     Optional<String> objection = ProgramFile.objection(tool.program());
     if (objection.isPresent()) {
       String text = feed + ": cannot run poundctl: " + objection.get();
-      failed =
+      lastFailure =
           WarningCatalogue.POUNDCTL_FAILED.with(
               text
                   + ". Writes to Pound are verified only with a session dump, without the second"
                   + " check by poundctl.");
-    } else if (unfit) {
-      failed = null;
+    } else if (wasUnrunnable) {
+      lastFailure = null;
     }
-    unfit = objection.isPresent();
+    wasUnrunnable = objection.isPresent();
   }
 
   /** Returns the warning about the last failure of poundctl, if there is one. */
   Optional<Warning> warning() {
-    return Optional.ofNullable(failed);
+    return Optional.ofNullable(lastFailure);
   }
 }

@@ -31,28 +31,28 @@ final class PromotionReadBack {
    * How long the warning about missing sessions stays in the status. The log keeps a permanent
    * record.
    */
-  private static final Duration SHOWN = Duration.ofMinutes(10);
+  private static final Duration WARNING_DURATION = Duration.ofMinutes(10);
 
   private final PoundLink link;
   private final Feed feed;
-  private final Consumer<Dump> sink;
-  private volatile @Nullable Missing missing;
+  private final Consumer<Dump> dumpListener;
+  private volatile @Nullable TimedWarning missing;
 
-  private record Missing(Warning warning, long nanos) {}
+  private record TimedWarning(Warning warning, long nanos) {}
 
   /**
    * Creates the verifier.
    *
-   * @param sink receives the dump when it is complete
+   * @param dumpListener receives the dump when it is complete
    */
-  PromotionReadBack(PoundLink link, Feed feed, Consumer<Dump> sink) {
-    this.sink = sink;
+  PromotionReadBack(PoundLink link, Feed feed, Consumer<Dump> dumpListener) {
+    this.dumpListener = dumpListener;
     this.link = link;
     this.feed = feed;
   }
 
   /** Requests the verifying dump without waiting for it. */
-  void begin(PoundConnection pound, List<HttpSession> written)
+  void requestVerification(PoundConnection pound, List<HttpSession> written)
       throws IOException, InterruptedException {
     missing = null;
     var unused =
@@ -65,19 +65,19 @@ final class PromotionReadBack {
                   if (after.liveness() != Dump.Liveness.DEAF) {
                     link.later(
                         () -> {
-                          sink.accept(after);
-                          compare(written, after);
+                          dumpListener.accept(after);
+                          warnIfSessionsMissing(written, after);
                         });
                   }
                 });
   }
 
-  private void compare(List<HttpSession> written, Dump after) {
+  private void warnIfSessionsMissing(List<HttpSession> written, Dump after) {
     long now = link.config().clock().clusterMillis();
     PoundFarm farm = link.farm().running();
     long count =
         written.stream()
-            .filter(session -> !HeldSessions.isThere(session, link.mirror(), after))
+            .filter(session -> !PoundSessionView.isConfirmedByDump(session, link.mirror(), after))
             .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
             .count();
     if (count > 0) {
@@ -89,7 +89,7 @@ final class PromotionReadBack {
               + count
               + " of them were missing or on another backend when it read them back.";
       log.warn(text);
-      missing = new Missing(WarningCatalogue.SINK_PARTIAL.with(text), System.nanoTime());
+      missing = new TimedWarning(WarningCatalogue.SINK_PARTIAL.with(text), System.nanoTime());
     }
   }
 
@@ -98,8 +98,8 @@ final class PromotionReadBack {
    * timed out.
    */
   Optional<Warning> warning() {
-    Missing last = missing;
-    return last == null || System.nanoTime() - last.nanos() > SHOWN.toNanos()
+    TimedWarning last = missing;
+    return last == null || System.nanoTime() - last.nanos() > WARNING_DURATION.toNanos()
         ? Optional.empty()
         : Optional.of(last.warning());
   }

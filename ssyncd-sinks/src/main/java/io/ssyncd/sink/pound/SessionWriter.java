@@ -22,14 +22,14 @@ import java.util.concurrent.TimeUnit;
  */
 final class SessionWriter {
   private final Feed feed;
-  private final HeldSessions held;
+  private final PoundSessionView held;
   private final PoundTime time;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
-  private final List<HttpSession> piece = new ArrayList<>();
+  private final List<HttpSession> chunk = new ArrayList<>();
   private int sent;
-  private volatile int left = -1;
+  private volatile int remaining = -1;
 
-  SessionWriter(Feed feed, HeldSessions held, PoundTime time) {
+  SessionWriter(Feed feed, PoundSessionView held, PoundTime time) {
     this.time = time;
     this.feed = feed;
     this.held = held;
@@ -39,40 +39,41 @@ final class SessionWriter {
    * Returns how many sessions the running write has yet to send, or empty if sending has not
    * started.
    */
-  OptionalLong left() {
-    int now = left;
+  OptionalLong remainingSessions() {
+    int now = remaining;
     return now < 0 ? OptionalLong.empty() : OptionalLong.of(now);
   }
 
   /**
-   * Resets {@link #left}. Call this method after verification, so that zero remaining sessions are
-   * reported until then.
+   * Resets {@link #remaining}. Call this method after verification, so that zero remaining sessions
+   * are reported until then.
    */
   void writeEnded() {
-    left = -1;
+    remaining = -1;
   }
 
   /** Sends the sessions in order, and waits until Pound has processed them. */
   void send(PoundConnection pound, List<HttpSession> sessions, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    int most = pound.sendBytes();
+    int maxChunkBytes = pound.sendBytes();
     buffer.clear();
-    piece.clear();
+    chunk.clear();
     sent = 0;
-    left = sessions.size();
+    remaining = sessions.size();
     try {
       for (HttpSession session : sessions) {
-        if (buffer.position() + FrameEncoder.MAX_FRAME > most && buffer.position() > 0) {
+        if (buffer.position() + FrameEncoder.MAX_FRAME > maxChunkBytes && buffer.position() > 0) {
           flush(pound, order, sessions.size());
         }
         FrameEncoder.write(time.toPound(session), buffer);
-        piece.add(session);
+        chunk.add(session);
       }
       flush(pound, order, sessions.size());
       pound.awaitTaken();
-      left = 0;
+      remaining = 0;
     } catch (InterruptedException e) {
-      throw calledOff(feed + ": " + sent + " of " + sessions.size() + " sessions were sent", e);
+      throw cancellationException(
+          feed + ": " + sent + " of " + sessions.size() + " sessions were sent", e);
     }
   }
 
@@ -84,7 +85,7 @@ final class SessionWriter {
     }
     long began = System.nanoTime();
     boolean done = false;
-    held.sending(piece);
+    held.markSent(chunk);
     try {
       pound.send(buffer.flip());
       done = true;
@@ -92,18 +93,17 @@ final class SessionWriter {
       throw new IOException(progress + ": " + e.getMessage(), e);
     } finally {
       if (!done) {
-        held.notSent(piece);
+        held.unmarkSent(chunk);
       }
     }
     buffer.clear();
-    sent += piece.size();
-    left =
+    sent += chunk.size();
+    remaining =
         Math.max(
             1,
-            all
-                - sent); // Report at least one remaining session, because Pound has yet to process
-                         // this chunk.
-    piece.clear();
+            all - sent); // Report at least one remaining session, because Pound has yet to process
+    // this chunk.
+    chunk.clear();
     if (order.routine() && sent < all) {
       pound.awaitTaken();
       if (order.serving()) {
@@ -112,7 +112,7 @@ final class SessionWriter {
     }
   }
 
-  static InterruptedException calledOff(String progress, InterruptedException e) {
+  static InterruptedException cancellationException(String progress, InterruptedException e) {
     InterruptedException ended =
         new InterruptedException(progress + " before the write was cancelled");
     ended.initCause(e);

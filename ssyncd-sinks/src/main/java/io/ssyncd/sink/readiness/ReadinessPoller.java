@@ -38,7 +38,7 @@ public final class ReadinessPoller implements AutoCloseable {
    * The pause after a check is at least this many times its CPU time, so checks use at most about
    * 5% of one core.
    */
-  private static final int CPU_SHARE = 20;
+  private static final int PAUSE_TO_CPU_RATIO = 20;
 
   private static final Logger log = LoggerFactory.getLogger(ReadinessPoller.class);
 
@@ -85,7 +85,7 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   ReadinessPoller(String subject, Duration interval, Duration timeout, Check check) {
-    this(subject, interval, timeout, CPU_SHARE, check);
+    this(subject, interval, timeout, PAUSE_TO_CPU_RATIO, check);
   }
 
   private ReadinessPoller(
@@ -114,7 +114,7 @@ public final class ReadinessPoller implements AutoCloseable {
                 Readiness.catchingUp(
                     "the first readiness check of " + subject + " is running", 0, interval));
     return checkingNanos > timeout.toNanos()
-        ? last.worse(
+        ? last.worseOf(
             Readiness.notReady("the readiness check of " + subject + " does not finish in time"))
         : last;
   }
@@ -124,7 +124,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first = finish(runCheck(begin()));
+        boolean first = finishCheck(runCheck(beginCheck()));
         // Ignore the cost of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
         pauseNanos = Math.max(interval.toNanos(), pausePerCost * cost);
@@ -154,13 +154,13 @@ public final class ReadinessPoller implements AutoCloseable {
     return reported;
   }
 
-  private synchronized TableView begin() {
+  private synchronized TableView beginCheck() {
     checking = true;
     return Objects.requireNonNull(table);
   }
 
   /** Stores the result of a check, and returns whether it was the first result. */
-  private synchronized boolean finish(Readiness result) {
+  private synchronized boolean finishCheck(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
       reported = result;

@@ -11,10 +11,10 @@ interface EntryWriter {
    *
    * @param entries all entries to write
    * @param from the index of the first unwritten entry
-   * @param most the maximum batch size
+   * @param maxCount the maximum batch size
    * @return the size of the prepared batch, at least one
    */
-  int prepare(List<PlannedEntry> entries, int from, int most);
+  int prepare(List<PlannedEntry> entries, int from, int maxCount);
 
   /**
    * Writes the prepared batch.
@@ -25,5 +25,5 @@ interface EntryWriter {
   void flush(BiConsumer<PlannedEntry, String> failed) throws IOException;
 
   /** Returns whether this writer preserves the entry's timestamps, hit count and TTL. */
-  boolean keepsAges(PlannedEntry planned);
+  boolean preservesTimestamps(PlannedEntry planned);
 }

@@ -10,6 +10,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param entry the replicated entry
  * @param address the client's address
- * @param before the kernel's current row for that address, or null if there is none
+ * @param existingRow the kernel's current row for that address, or null if there is none
  */
-record PlannedEntry(RecentEntry entry, RecentAddress address, @Nullable RecentRow before) {}
+record PlannedEntry(RecentEntry entry, RecentAddress address, @Nullable RecentRow existingRow) {}

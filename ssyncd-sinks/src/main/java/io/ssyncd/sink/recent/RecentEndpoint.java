@@ -6,7 +6,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.JiffiesWatch;
 import io.ssyncd.source.recent.KernelTables;
@@ -45,7 +45,8 @@ public final class RecentEndpoint implements Endpoint {
     this.tables = tables;
     this.source = new RecentSource(tables);
     this.check =
-        new RecentReadiness(tables, new Forwarding(Path.of("/proc/sys/net")), System::nanoTime);
+        new RecentReadiness(
+            tables, new IpForwardingSettings(Path.of("/proc/sys/net")), System::nanoTime);
     this.sink = new RecentSink(tables, check::forgetRemovedTables);
     this.readiness = new ReadinessPoller("the xt_recent tables", ReadinessPoller.INTERVAL, check);
     this.watch = new JiffiesWatch(tables.clock());
@@ -89,7 +90,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    return List.of(sink.removalsWaiting());
+    return List.of(sink.removalQueueStatus());
   }
 
   @Override

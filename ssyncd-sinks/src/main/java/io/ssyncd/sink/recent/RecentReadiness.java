@@ -4,7 +4,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.table.TableView;
@@ -43,15 +43,15 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
   private final KernelTables tables;
-  private final FarmRouting routing;
+  private final RecentFarmRoutingCheck routing;
   private final LongSupplier nanoClock;
   private final AtomicBoolean cleared = new AtomicBoolean();
   private final Map<Scope, Overflow> overflows = new HashMap<>();
   private Set<String> lastSeen = Set.of();
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
-  RecentReadiness(KernelTables tables, Forwarding forwarding, LongSupplier nanoClock) {
-    this.routing = new FarmRouting(forwarding);
+  RecentReadiness(KernelTables tables, IpForwardingSettings forwarding, LongSupplier nanoClock) {
+    this.routing = new RecentFarmRoutingCheck(forwarding);
     this.tables = tables;
     this.nanoClock = nanoClock;
   }
@@ -74,8 +74,9 @@ final class RecentReadiness implements ReadinessPoller.Check {
 
   @Override
   public Readiness run(TableView table) throws IOException {
-    Set<String> present = present();
-    boolean hasFarm = present.stream().anyMatch(name -> Siblings.farm(name).isPresent());
+    Set<String> present = listTables();
+    boolean hasFarm =
+        present.stream().anyMatch(name -> RecentFarmClientIndex.farmKeyOf(name).isPresent());
     optionalParts = hasFarm ? routing.optionalParts() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
@@ -89,25 +90,25 @@ final class RecentReadiness implements ReadinessPoller.Check {
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> expected.add(scope.name()));
 
-    int room = present.isEmpty() ? Integer.MAX_VALUE : tables.module().room();
-    overflows.keySet().removeIf(scope -> counts.getOrDefault(scope, 0) <= room);
+    int capacity = present.isEmpty() ? Integer.MAX_VALUE : tables.module().room();
+    overflows.keySet().removeIf(scope -> counts.getOrDefault(scope, 0) <= capacity);
     Readiness result = Readiness.READY;
     for (String name : expected) {
       if (!present.contains(name)) {
-        result = result.worse(missing(name, present.isEmpty()));
-      } else if (counts.getOrDefault(Scope.table(name), 0) > room
-          && isTooSmall(name, room, table)) {
+        result = result.worseOf(readinessForMissingTable(name, present.isEmpty()));
+      } else if (counts.getOrDefault(Scope.table(name), 0) > capacity
+          && isTooSmall(name, capacity, table)) {
         result =
-            result.worse(
+            result.worseOf(
                 Readiness.notReady(
                     "the table %s is limited to %d entries (ip_list_tot), which is too few for its replicated entries"
-                        .formatted(name, room)));
+                        .formatted(name, capacity)));
       }
     }
     return result;
   }
 
-  private Set<String> present() throws IOException {
+  private Set<String> listTables() throws IOException {
     try {
       return Set.copyOf(tables.names());
     } catch (NoSuchFileException e) {
@@ -115,11 +116,11 @@ final class RecentReadiness implements ReadinessPoller.Check {
     }
   }
 
-  private Readiness missing(String name, boolean allMissing) {
+  private Readiness readinessForMissingTable(String name, boolean allMissing) {
     if (tables.isElsewhere(name)) {
       return Readiness
           .READY; // This table's entries are written to an nftables map, which has its own
-                  // readiness check.
+      // readiness check.
     }
     if (!tables.selects(name)) {
       return Readiness.notReady("recent.tables does not include the replicated table " + name)
@@ -136,10 +137,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * table is equally small and full, the replicated state also has excess entries, but only until
    * the leader scans its table again. One millisecond per entry is allowed for that scan.
    */
-  private boolean isTooSmall(String name, int room, TableView table) {
+  private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);
     long now = nanoClock.getAsLong();
-    long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, room));
+    long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, capacity));
     Overflow last = overflows.get(scope);
     if (last != null && now - last.sinceNanos() < lagNanos) {
       return last.confirmed();
@@ -151,7 +152,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
         table.records(scope).stream()
             .filter(entry -> entry.usedMs() > expiredMs)
             .sorted(Comparator.comparingLong(SessionRecord::usedMs).reversed())
-            .skip(room)
+            .skip(capacity)
             .findFirst();
     if (newestExcess.isEmpty()) {
       overflows.remove(scope);

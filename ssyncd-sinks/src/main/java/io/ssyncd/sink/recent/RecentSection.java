@@ -35,12 +35,12 @@ public final class RecentSection {
     if (scratch.isPresent()) {
       tables = tables.withScratchTable(scratch.get());
     }
-    tables = tables.withPolicies(policies(recent.section("policies")));
-    tables = tables.withConntrack(conntrack(recent));
+    tables = tables.withPolicies(readPolicies(recent.section("policies")));
+    tables = tables.withConntrack(readConntrack(recent));
     return new RecentEndpoints(tables);
   }
 
-  private static Conntrack conntrack(KindSettings recent) {
+  private static Conntrack readConntrack(KindSettings recent) {
     String word = recent.string("conntrack", "auto");
     switch (word) {
       case "auto":
@@ -58,7 +58,7 @@ public final class RecentSection {
     }
   }
 
-  private static List<TablePolicy> policies(KindSettings named) {
+  private static List<TablePolicy> readPolicies(KindSettings named) {
     List<TablePolicy> policies = new ArrayList<>();
     for (String glob : named.names()) {
       KindSettings policy = named.section(glob);

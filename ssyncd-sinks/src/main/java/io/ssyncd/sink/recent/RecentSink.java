@@ -37,17 +37,17 @@ import java.util.stream.Collectors;
  * <p>With the restore command, the kernel keeps all of an entry's data. A stock kernel can only
  * record that an address was seen now, and every report notes that. An entry is then written as one
  * hit, unless the table's policy replays its hits. If the policy sets a lifetime, expired entries
- * are refused, and the others are removed when they expire; see {@link Removals}. If a client is in
- * several tables of one farm, only the most recent entry is written.
+ * are refused, and the others are removed when they expire; see {@link RecentRowExpiryScheduler}.
+ * If a client is in several tables of one farm, only the most recent entry is written.
  */
 public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
-  private final CommandProbe probe;
+  private final RecentWriteFormatDetector probe;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.RECENT);
-  private final Causes causes;
-  private final Removals removals;
-  private final EmptiedTables emptied;
-  private final Erasure erasure;
+  private final RecentWarningChecker warningChecker;
+  private final RecentRowExpiryScheduler removals;
+  private final EmptiedRecentTableDetector emptied;
+  private final RecentTableEraser erasure;
   private final Runnable onClear;
 
   /** Creates a sink that writes to the given tables. */
@@ -61,11 +61,11 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   RecentSink(KernelTables tables, Runnable onClear) {
     this.onClear = onClear;
     this.tables = tables;
-    this.probe = new CommandProbe(tables);
-    this.causes = new Causes(tables);
-    this.removals = new Removals(tables);
-    this.emptied = new EmptiedTables(tables);
-    this.erasure = new Erasure(tables);
+    this.probe = new RecentWriteFormatDetector(tables);
+    this.warningChecker = new RecentWarningChecker(tables);
+    this.removals = new RecentRowExpiryScheduler(tables);
+    this.emptied = new EmptiedRecentTableDetector(tables);
+    this.erasure = new RecentTableEraser(tables);
   }
 
   @Override
@@ -75,7 +75,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public List<Warning> warnings() {
-    List<Warning> all = new ArrayList<>(warnings.all(causes::isOver));
+    List<Warning> all = new ArrayList<>(warnings.all(warningChecker::isResolved));
     Warning late = removals.warning();
     if (late != null) {
       all.add(late);
@@ -85,7 +85,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public boolean isOver(ScopeReport report) {
-    return causes.isOver(report);
+    return warningChecker.isResolved(report);
   }
 
   @Override
@@ -97,15 +97,15 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public Set<Scope> emptied() {
-    return emptied.look();
+    return emptied.pollIfDue();
   }
 
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     warnings.begin();
-    causes.of(order.table());
-    removals.begin(order.table());
+    warningChecker.setReplicatedState(order.table());
+    removals.onWriteStarted(order.table());
     try {
       return writeTables(order);
     } finally {
@@ -115,9 +115,9 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   private List<ScopeReport> writeTables(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    SortedSet<String> present = present();
-    SortedSet<String> names = names(order, present);
-    OrderedWrite ordered = new OrderedWrite(tables, order, probe, removals, warnings);
+    SortedSet<String> present = listTables();
+    SortedSet<String> names = tablesToWrite(order, present);
+    RecentWriteExecutor ordered = new RecentWriteExecutor(tables, order, probe, removals, warnings);
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {
@@ -127,7 +127,8 @@ public final class RecentSink implements SessionSink, AutoCloseable {
         throw new InterruptedException("the write was interrupted" + where);
       }
       try {
-        reports.add(present.contains(name) ? ordered.write(name) : ordered.missing(name));
+        reports.add(
+            present.contains(name) ? ordered.write(name) : ordered.reportMissingTable(name));
       } catch (ClosedByInterruptException e) {
         Thread.interrupted();
         InterruptedException interrupted =
@@ -153,7 +154,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
    */
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes, Consumer<String> emptied)
       throws IOException, InterruptedException {
-    return erasure.clear(present(), scopes, emptied);
+    return erasure.clear(listTables(), scopes, emptied);
   }
 
   /**
@@ -165,16 +166,16 @@ public final class RecentSink implements SessionSink, AutoCloseable {
    * @throws IOException if a deletion failed; thrown after all tables were tried
    */
   public int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return erasure.forget(present(), keys);
+    return erasure.deleteEntries(listTables(), keys);
   }
 
   /** Returns the number of written rows that are waiting to be removed on expiry. */
-  NodeStatus.QueueStatus removalsWaiting() {
+  NodeStatus.QueueStatus removalQueueStatus() {
     return removals.status();
   }
 
   /** Returns the scheduler that removes expired rows, so that tests can trigger it. */
-  Removals removals() {
+  RecentRowExpiryScheduler removals() {
     return removals;
   }
 
@@ -184,11 +185,11 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     removals.close();
   }
 
-  private SortedSet<String> present() throws IOException {
+  private SortedSet<String> listTables() throws IOException {
     try {
       return new TreeSet<>(tables.names());
     } catch (NoSuchFileException e) {
-      if (!causes.isOver(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
+      if (!warningChecker.isResolved(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
         String why =
             "The xt_recent module is not loaded, so no entries can be written: "
                 + e.getFile()
@@ -203,7 +204,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
    * Returns the requested tables, and for standby sync also the other tables of their farms. If the
    * request names no table, returns all existing and all replicated tables.
    */
-  private SortedSet<String> names(WriteOrder order, SortedSet<String> present) {
+  private SortedSet<String> tablesToWrite(WriteOrder order, SortedSet<String> present) {
     SortedSet<String> names = new TreeSet<>();
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
@@ -212,9 +213,11 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       // Include the farm's other tables. A client that moved may still have a row in its old
       // backend's table, which could match first.
       Set<String> farms =
-          names.stream().flatMap(name -> Siblings.farm(name).stream()).collect(Collectors.toSet());
+          names.stream()
+              .flatMap(name -> RecentFarmClientIndex.farmKeyOf(name).stream())
+              .collect(Collectors.toSet());
       present.stream()
-          .filter(name -> Siblings.farm(name).filter(farms::contains).isPresent())
+          .filter(name -> RecentFarmClientIndex.farmKeyOf(name).filter(farms::contains).isPresent())
           .forEach(names::add);
     }
     if (order.scopes().isEmpty()) {

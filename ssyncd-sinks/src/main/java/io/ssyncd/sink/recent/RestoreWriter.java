@@ -19,18 +19,18 @@ import java.util.function.BiConsumer;
  */
 final class RestoreWriter implements EntryWriter {
   /** The maximum number of bytes that the kernel module accepts per write. */
-  static final int MAX_WRITE = 1 << 20;
+  static final int MAX_WRITE_BYTES = 1 << 20;
 
   /**
    * The maximum line length: the address, the TTL and punctuation, plus 20 digits and a separator
    * per timestamp.
    */
-  static final int MAX_LINE = RecentAddress.MAX_TEXT_BYTES + 8 + RecentEntry.MAX_STAMPS * 21;
+  static final int MAX_LINE_BYTES = RecentAddress.MAX_TEXT_BYTES + 8 + RecentEntry.MAX_STAMPS * 21;
 
   private final TableFiles.Commands commands;
   private final JiffiesMoment moment;
-  private final ByteBuffer buffer = ByteBuffer.allocateDirect(MAX_WRITE);
-  private final List<Integer> ends = new ArrayList<>();
+  private final ByteBuffer buffer = ByteBuffer.allocateDirect(MAX_WRITE_BYTES);
+  private final List<Integer> lineEndOffsets = new ArrayList<>();
   private List<PlannedEntry> chunk = List.of();
 
   RestoreWriter(TableFiles.Commands commands, JiffiesMoment moment) {
@@ -39,16 +39,16 @@ final class RestoreWriter implements EntryWriter {
   }
 
   @Override
-  public int prepare(List<PlannedEntry> entries, int from, int most) {
+  public int prepare(List<PlannedEntry> entries, int from, int maxCount) {
     buffer.clear();
-    ends.clear();
+    lineEndOffsets.clear();
     int next = from;
-    int end = (int) Math.min(entries.size(), (long) from + most);
-    while (next < end && buffer.remaining() >= MAX_LINE) {
+    int end = (int) Math.min(entries.size(), (long) from + maxCount);
+    while (next < end && buffer.remaining() >= MAX_LINE_BYTES) {
       PlannedEntry planned = entries.get(next++);
-      line(planned, 0, moment, buffer);
+      appendLine(planned, 0, moment, buffer);
       buffer.put((byte) '\n');
-      ends.add(buffer.position());
+      lineEndOffsets.add(buffer.position());
     }
     buffer.flip();
     chunk = entries.subList(from, next);
@@ -58,7 +58,7 @@ final class RestoreWriter implements EntryWriter {
   /**
    * Appends {@code *addr;ttl;stamp;stamp...}, starting with the timestamp at index {@code first}.
    */
-  static void line(PlannedEntry planned, int first, JiffiesMoment moment, ByteBuffer to) {
+  static void appendLine(PlannedEntry planned, int first, JiffiesMoment moment, ByteBuffer to) {
     RecentEntry entry = planned.entry();
     to.put((byte) '*');
     planned.address().print(to);
@@ -74,12 +74,12 @@ final class RestoreWriter implements EntryWriter {
   public void flush(BiConsumer<PlannedEntry, String> failed) throws IOException {
     int line = 0;
     while (line < chunk.size()) {
-      int begin = line == 0 ? 0 : ends.get(line - 1);
+      int begin = line == 0 ? 0 : lineEndOffsets.get(line - 1);
       try {
         buffer.position(begin);
         int end = begin + commands.write(buffer);
         int applied = line;
-        while (applied < chunk.size() && ends.get(applied) <= end) {
+        while (applied < chunk.size() && lineEndOffsets.get(applied) <= end) {
           applied++;
         }
         if (applied == line) {
@@ -98,7 +98,7 @@ final class RestoreWriter implements EntryWriter {
   }
 
   @Override
-  public boolean keepsAges(PlannedEntry planned) {
+  public boolean preservesTimestamps(PlannedEntry planned) {
     return true;
   }
 }

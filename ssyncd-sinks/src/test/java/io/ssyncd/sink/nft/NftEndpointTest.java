@@ -43,8 +43,8 @@ class NftEndpointTest {
   private NftEndpoint following;
 
   @BeforeAll
-  static void onlyRoot() {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+  static void assumeRoot() {
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
   }
 
   @BeforeEach
@@ -57,7 +57,7 @@ class NftEndpointTest {
 
   private static NetworkNamespace balancer() throws Exception {
     NetworkNamespace made = NetworkNamespace.create();
-    made.address(CLIENT);
+    made.addAddress(CLIENT);
     made.run(
         "nft",
         """
@@ -95,15 +95,15 @@ class NftEndpointTest {
         .get(0);
   }
 
-  private int held() {
+  private int replicatedCount() {
     return cluster.table().count(Kind.NFT);
   }
 
   @Test
-  void aClientGoesWithItsTimeAndStaysOutWhenItIsTakenOut() throws Exception {
+  void replicatesElementWithRemainingTimeoutAndThenItsDeletion() throws Exception {
     leading.source().start(cluster);
-    leader.packets(CLIENT, 1);
-    await().until(() -> held() == 1);
+    leader.sendPackets(CLIENT, 1);
+    await().until(() -> replicatedCount() == 1);
     assertThat(write(following).applied()).isEqualTo(1);
     assertThat(follower.run("nft", "list map inet shop clients"))
         .containsPattern("10.9.0.1 expires 1m5.s[0-9]*ms : 0x00000200");
@@ -115,7 +115,7 @@ class NftEndpointTest {
 
     leader.run("nft", "delete element inet shop clients { 10.9.0.1 }");
     assertThat(write(leading).applied()).as("it was taken out").isZero();
-    await().until(() -> held() == 0);
+    await().until(() -> replicatedCount() == 0);
     assertThat(write(following).removed()).isEqualTo(1);
     assertThat(follower.run("nft", "list map inet shop clients")).doesNotContain(CLIENT);
     assertThat(leading.source().feed()).isEqualTo(new Feed(Kind.NFT, "*"));

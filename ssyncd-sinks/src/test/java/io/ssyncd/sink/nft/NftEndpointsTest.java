@@ -32,7 +32,7 @@ class NftEndpointsTest {
   }
 
   @Test
-  void aKeyIsFoundByEachOfItsAddresses() {
+  void keyIdentityIncludesEveryAddressInTheKey() {
     Fields identity = kind.identityOf(record(FieldTypes.NONE, Bytes.EMPTY, 0).key());
     assertThat(identity)
         .isEqualTo(
@@ -46,7 +46,7 @@ class NftEndpointsTest {
   }
 
   @Test
-  void aClientHasItsBackendAndTheTimeThatIsLeft() {
+  void describesElementWithBackendAndRemainingTime() {
     long now = System.currentTimeMillis();
     OpaqueRecord marked = record(NftSinkFixture.MARK, NftSinkFixture.mark(0x200), now - 30_100);
     assertThat(kind.valuesOf(marked).text("text")).isEqualTo("-> 0x200, 29 s left");

@@ -49,13 +49,13 @@ class NftMergeTest {
   private final Map<String, NetworkNamespace> hosts = new HashMap<>();
   private MergingCluster cluster;
 
-  private void start(boolean keptCurrent) throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+  private void start(boolean standbySync) throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     for (String name : MergingCluster.MEMBERS) {
       NetworkNamespace host = NetworkNamespace.create();
       hosts.put(name, host);
       for (String client : List.of(FIRST, SECOND, THIRD)) {
-        host.address(client);
+        host.addAddress(client);
       }
       Path rules = Files.writeString(directory.resolve(name + ".nft"), RULES.formatted(name));
       host.run("nft", "-f", rules.toString());
@@ -66,7 +66,7 @@ class NftMergeTest {
         new MergingCluster(
             directory,
             NftSource.FEED,
-            keptCurrent,
+            standbySync,
             name -> new NftEndpoint(config, () -> open(name)));
   }
 
@@ -97,31 +97,31 @@ class NftMergeTest {
   }
 
   @Test
-  void packetsOnTheOldLeaderReachTheNewOneButDeletionsDoNot() throws Exception {
+  void mergesNewElementsFromFollowersButNotDeletions() throws Exception {
     start(true);
-    hosts.get("a").packets(FIRST, 1);
+    hosts.get("a").sendPackets(FIRST, 1);
     until("c has the first client", () -> mark("c", FIRST).equals("a"));
     cluster.electWithoutVip("b");
-    hosts.get("a").packets(SECOND, 1);
+    hosts.get("a").sendPackets(SECOND, 1);
     until("the leader without the VIP has it", () -> mark("b", SECOND).equals("a"));
 
-    cluster.vipOn("b", "c");
+    cluster.assignVipTo("b", "c");
     hosts.get("c").run("nft", "delete element inet shop clients { " + FIRST + " }");
-    hosts.get("c").packets(THIRD, 1);
+    hosts.get("c").sendPackets(THIRD, 1);
     until("the ingesting leader has it", () -> mark("b", THIRD).equals("c"));
     assertThat(cluster.records("b")).hasSize(3);
     assertThat(mark("b", FIRST)).isEqualTo("a");
   }
 
   @Test
-  void aClientThatWasRebalancedForLackOfItsElementKeepsItsBackend() throws Exception {
+  void keepsReplicatedBackendWhenFollowerWithoutElementRebalancesClient() throws Exception {
     start(false);
-    hosts.get("a").packets(FIRST, 1);
+    hosts.get("a").sendPackets(FIRST, 1);
     until("it is replicated", () -> cluster.records("c").size() == 1);
-    cluster.vipOn("c");
-    hosts.get("c").packets(FIRST, 1);
-    until("c has forwarded it", () -> cluster.forwarded("c") > 0);
-    hosts.get("c").packets(SECOND, 1);
+    cluster.assignVipTo("c");
+    hosts.get("c").sendPackets(FIRST, 1);
+    until("c has forwarded it", () -> cluster.forwardedRecordCount("c") > 0);
+    hosts.get("c").sendPackets(SECOND, 1);
 
     until("the leader has the new client", () -> mark("a", SECOND).equals("c"));
     assertThat(mark("c", FIRST)).isEqualTo("c");

@@ -11,7 +11,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.FieldTypes;
 import io.ssyncd.source.nft.HostMaps;
@@ -46,7 +46,7 @@ class NftReadinessTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     host = NetworkNamespace.create();
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=0");
     host.run("nft", "-f", RULES);
@@ -79,15 +79,15 @@ class NftReadinessTest {
         new NftReadiness(
             config(fromRecent, maps),
             HostMaps::open,
-            new Forwarding(Path.of("/proc/sys/net")),
-            new ProcTables(host.recentTables()));
+            new IpForwardingSettings(Path.of("/proc/sys/net")),
+            new ProcTables(host.recentTablesDirectory()));
   }
 
   private Readiness readiness() throws Exception {
     return host.call(() -> check.run(cluster.table()));
   }
 
-  private void hold(String map, FieldType key, int clients) {
+  private void replicateElements(String map, FieldType key, int clients) {
     FieldTypes keyType = new FieldTypes(List.of(key));
     for (int i = 1; i <= clients; i++) {
       Bytes address = Bytes.of(ByteBuffer.allocate(keyType.bytes()).putInt(0x0a090000 + i).array());
@@ -105,7 +105,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void findsEachLossOfRulesWithoutAnyRecord() throws Exception {
+  void detectsMissingRulesEvenWithoutRecords() throws Exception {
     String[][] mishaps = {
       {"flush ruleset", "is missing"},
       {"flush table inet shop", "no active rule uses the map inet shop clients4"},
@@ -135,7 +135,7 @@ class NftReadinessTest {
         """);
     assertThat(readiness()).isEqualTo(Readiness.READY);
     host.run("nft", "flush map inet shop farms");
-    hold(CLIENTS4, FieldType.IPV4_ADDR, 1);
+    replicateElements(CLIENTS4, FieldType.IPV4_ADDR, 1);
     assertThat(readiness().reason()).isEqualTo("no active rule uses the map " + CLIENTS4);
   }
 
@@ -146,7 +146,7 @@ class NftReadinessTest {
     host.run("ip", "link", "add", "front", "type", "bridge");
     host.run("sysctl", "-qw", "net.ipv4.conf.front.forwarding=1");
     assertThat(readiness()).isEqualTo(Readiness.READY);
-    hold("inet shop clients6", FieldType.IPV6_ADDR, 1);
+    replicateElements("inet shop clients6", FieldType.IPV6_ADDR, 1);
     assertThat(readiness().reason()).contains("net.ipv6.conf.all.forwarding");
     host.run("sysctl", "-qw", "net.ipv6.conf.all.forwarding=1");
     assertThat(readiness()).isEqualTo(Readiness.READY);
@@ -164,7 +164,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void leavesOptionalRulesToTheComparisonWithOtherMembers() throws Exception {
+  void reportsMissingOptionalRulesWithoutBecomingUnready() throws Exception {
     String[][] changes = {
       {"flush chain inet shop answers", "a masquerade or snat rule in the table inet shop"},
       {"flush chain inet shop choose6", "an active rule that uses the map inet shop clients6"},
@@ -181,19 +181,19 @@ class NftReadinessTest {
   }
 
   @Test
-  void expectsMapsThatAreNamedInFullOrHaveRecords() throws Exception {
+  void requiresMapsThatAreConfiguredByExactNameOrHaveRecords() throws Exception {
     configure(Map.of(), "inet shop clients*", "ip later *");
     assertThat(readiness()).isEqualTo(Readiness.READY);
-    hold("ip other farm", FieldType.IPV4_ADDR, 1);
+    replicateElements("ip other farm", FieldType.IPV4_ADDR, 1);
     assertThat(readiness().deliberate()).as("a farm of other hosts").isTrue();
-    hold("ip later farm", FieldType.IPV4_ADDR, 1);
+    replicateElements("ip later farm", FieldType.IPV4_ADDR, 1);
     assertThat(readiness()).isEqualTo(Readiness.unavailable("the map ip later farm is missing"));
     configure(Map.of(), "inet shop clients*", "ip named map");
     assertThat(readiness()).isEqualTo(Readiness.unavailable("the map ip named map is missing"));
   }
 
   @Test
-  void aMapMustFitItsRecords() throws Exception {
+  void isNotReadyWhenMapSizeOrTypeDoesNotFitRecords() throws Exception {
     String small = "inet shop clients_small";
     host.run(
         "nft",
@@ -201,14 +201,14 @@ class NftReadinessTest {
         add map inet shop clients_small { type ipv4_addr : mark; timeout 10m; size 3; }
         add rule inet shop choose ct mark set ip saddr map @clients_small
         """);
-    hold(small, FieldType.IPV4_ADDR, 3);
+    replicateElements(small, FieldType.IPV4_ADDR, 3);
     assertThat(readiness()).as("full everywhere").isEqualTo(Readiness.READY);
     host.run("nft", "flush set inet shop backends");
     assertThat(readiness().reason()).contains("backends is empty");
     host.run("nft", "add element inet shop backends { 0x200 }");
-    hold(small, FieldType.IPV4_ADDR, 4);
+    replicateElements(small, FieldType.IPV4_ADDR, 4);
     assertThat(readiness().reason()).contains("has the size 3");
-    hold(CLIENTS4, FieldType.IPV6_ADDR, 1);
+    replicateElements(CLIENTS4, FieldType.IPV6_ADDR, 1);
     assertThat(readiness().reason()).containsSubsequence("ipv4_addr : mark", "ipv6_addr : mark");
   }
 
@@ -216,9 +216,9 @@ class NftReadinessTest {
   void missingMapsAreDeliberateWhileTheHostStillHasTheIptablesFarm() throws Exception {
     configure(Map.of(CLIENTS4, new RecentTables("_shop_0x*_sessions", 600)), "inet shop clients*");
     host.run("nft", "flush ruleset");
-    host.recentTable("_shop_0x200_sessions", false);
+    host.createRecentTable("_shop_0x200_sessions", false);
     assertThat(readiness().deliberate()).isTrue();
-    hold("inet shop clients6", FieldType.IPV6_ADDR, 1);
+    replicateElements("inet shop clients6", FieldType.IPV6_ADDR, 1);
     assertThat(readiness().deliberate()).isTrue();
     host.dropRecentTable("_shop_0x200_sessions", false);
     assertThat(readiness().isProblem()).as("it has neither farm").isTrue();
@@ -232,15 +232,15 @@ class NftReadinessTest {
             () -> {
               throw new IOException("denied");
             },
-            new Forwarding(Path.of("/proc/sys/net")),
-            new ProcTables(host.recentTables()));
+            new IpForwardingSettings(Path.of("/proc/sys/net")),
+            new ProcTables(host.recentTablesDirectory()));
     assertThat(denied.run(cluster.table()))
         .isEqualTo(Readiness.unavailable("nftables cannot be read (nft-unavailable)"));
   }
 
   @Test
   void anIdleStandbyRefillsAMapThatLostElements() throws Exception {
-    hold(CLIENTS4, FieldType.IPV4_ADDR, 300);
+    replicateElements(CLIENTS4, FieldType.IPV4_ADDR, 300);
     Set<Scope> map = Set.of(new Scope(Kind.NFT, CLIENTS4));
     WriteOrder routine =
         new WriteOrder(cluster.table(), map, false, false, WriteOrder.Fence.NONE, true);

@@ -31,11 +31,11 @@ import org.junit.jupiter.api.BeforeEach;
 /** A sink on maps that are made up: one of clients to marks, of two minutes. */
 abstract class NftSinkFixture {
   static final String CLIENTS = "inet shop clients";
-  static final long LIFE = 120_000;
+  static final long TIMEOUT_MS = 120_000;
   static final FieldTypes MARK = new FieldTypes(List.of(FieldType.MARK));
 
   final TableIntake cluster = new TableIntake();
-  final MadeUpMaps kernel = new MadeUpMaps();
+  final FakeNftMaps kernel = new FakeNftMaps();
   final Set<Bytes> seen = new HashSet<>();
   Predicate<Bytes> isSeen = seen::contains;
   final long now = System.currentTimeMillis();
@@ -57,13 +57,14 @@ abstract class NftSinkFixture {
             false,
             backends,
             fromRecent);
-    SharedMaps shared = new SharedMaps(() -> kernel);
-    return new NftSink(config, shared, new WrittenMaps(shared), (map, key) -> isSeen.test(key));
+    SharedNftConnection shared = new SharedNftConnection(() -> kernel);
+    return new NftSink(
+        config, shared, new WrittenNftMapTracker(shared), (map, key) -> isSeen.test(key));
   }
 
   static MapShape shape(String name, String identity, FieldType key, int size) {
     return new MapShape(
-        name, identity, new FieldTypes(List.of(key)), MARK, LIFE, size, Optional.empty());
+        name, identity, new FieldTypes(List.of(key)), MARK, TIMEOUT_MS, size, Optional.empty());
   }
 
   static Bytes address(String text) throws Exception {
@@ -76,34 +77,40 @@ abstract class NftSinkFixture {
 
   NftEntry session(String address, int mark, long leftMs) throws Exception {
     return new NftEntry(
-        CLIENTS, clients.key(), address(address), MARK, mark(mark), LIFE, now + leftMs - LIFE);
+        CLIENTS,
+        clients.key(),
+        address(address),
+        MARK,
+        mark(mark),
+        TIMEOUT_MS,
+        now + leftMs - TIMEOUT_MS);
   }
 
   /** The cluster holds an element that has so much time left. */
-  void hold(String address, int mark, long leftMs) throws Exception {
+  void replicateElement(String address, int mark, long leftMs) throws Exception {
     cluster.apply(new Mutation.Put(session(address, mark, leftMs).toRecord()));
   }
 
   /** The cluster lets go of it, just now. */
-  void drop(String address) throws Exception {
+  void deleteReplicatedElement(String address) throws Exception {
     cluster.apply(new Mutation.Delete(session(address, 0, 0).toRecord().key()));
   }
 
   /** A table of xt_recent saw a client so long ago. */
-  void recent(String table, String address, long agoMs) throws Exception {
+  void replicateRecentEntry(String table, String address, long agoMs) throws Exception {
     cluster.apply(
         new Mutation.Put(new RecentEntry(new RecentKey(table, address(address)), 64, now - agoMs)));
   }
 
   /** Packets have made an element here that has so much time left. */
-  Element put(String address, int mark, long leftMs) throws Exception {
+  Element putInKernel(String address, int mark, long leftMs) throws Exception {
     Element made = session(address, mark, leftMs).element(clients);
-    kernel.of(CLIENTS).put(made.key(), made);
+    kernel.liveElements(CLIENTS).put(made.key(), made);
     return made;
   }
 
-  Element there(String address) throws Exception {
-    return kernel.of(CLIENTS).get(address(address));
+  Element kernelElement(String address) throws Exception {
+    return kernel.liveElements(CLIENTS).get(address(address));
   }
 
   ScopeReport write() throws Exception {

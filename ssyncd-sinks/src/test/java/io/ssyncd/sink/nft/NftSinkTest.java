@@ -23,59 +23,59 @@ import org.junit.jupiter.api.Test;
 /** What goes into a map, what stays, and what is said of it. */
 class NftSinkTest extends NftSinkFixture {
   @Test
-  void whatIsMissingOrOlderIsWrittenWithTheTimeItHasLeft() throws Exception {
-    hold("10.0.0.1", 0x200, 97_000);
-    hold("10.0.0.2", 0x201, 97_000);
-    hold("10.0.0.3", 0x200, 97_000);
-    hold("10.0.0.4", 0x200, 97_000);
-    put("10.0.0.2", 0x200, 30_000);
-    put("10.0.0.3", 0x201, 110_000);
-    put("10.0.0.4", 0x200, 97_000 - 40);
+  void writesMissingOrOlderElementsWithRemainingTimeout() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 97_000);
+    replicateElement("10.0.0.2", 0x201, 97_000);
+    replicateElement("10.0.0.3", 0x200, 97_000);
+    replicateElement("10.0.0.4", 0x200, 97_000);
+    putInKernel("10.0.0.2", 0x200, 30_000);
+    putInKernel("10.0.0.3", 0x201, 110_000);
+    putInKernel("10.0.0.4", 0x200, 97_000 - 40);
 
     ScopeReport report = write();
 
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.unchanged()).isEqualTo(2);
     assertThat(report.complete()).isTrue();
-    assertThat(there("10.0.0.1").endMs()).isEqualTo(now + 97_000);
-    assertThat(there("10.0.0.2").data()).isEqualTo(MARK.swapMarks(mark(0x201)));
-    assertThat(there("10.0.0.3").data())
+    assertThat(kernelElement("10.0.0.1").endMs()).isEqualTo(now + 97_000);
+    assertThat(kernelElement("10.0.0.2").data()).isEqualTo(MARK.swapMarks(mark(0x201)));
+    assertThat(kernelElement("10.0.0.3").data())
         .as("traffic was here")
         .isEqualTo(MARK.swapMarks(mark(0x201)));
     assertThat(sink.warnings()).isEmpty();
   }
 
   @Test
-  void whoseTimeIsOverIsNotWritten() throws Exception {
-    hold("10.0.0.1", 0x200, -1);
+  void skipsExpiredElements() throws Exception {
+    replicateElement("10.0.0.1", 0x200, -1);
     ScopeReport report = write();
     assertThat(report.expired()).isEqualTo(1);
     assertThat(report.complete()).isTrue();
-    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(kernel.liveElements(CLIENTS)).isEmpty();
   }
 
   @Test
-  void whatTheClusterLetGoOfSinceGoesAndStrangersStay() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
-    put("10.0.0.1", 0x200, 60_000);
-    put("10.0.0.2", 0x200, 60_000);
-    drop("10.0.0.1");
+  void removesElementsDeletedFromClusterAndKeepsUnknownOnes() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 60_000);
+    putInKernel("10.0.0.1", 0x200, 60_000);
+    putInKernel("10.0.0.2", 0x200, 60_000);
+    deleteReplicatedElement("10.0.0.1");
     assertThat(write(true, WriteOrder.Fence.NONE).get(0).planned())
         .hasSize(2)
         .anyMatch(line -> line.startsWith("remove 10.0.0.1 -> 0x200, "))
         .anyMatch(line -> line.startsWith("leave 10.0.0.2 -> 0x200, "));
-    assertThat(kernel.of(CLIENTS)).hasSize(2);
+    assertThat(kernel.liveElements(CLIENTS)).hasSize(2);
 
     ScopeReport report = write();
     assertThat(report.removed()).isEqualTo(1);
     assertThat(report.extra()).isEqualTo(1);
-    assertThat(there("10.0.0.1")).isNull();
-    assertThat(there("10.0.0.2")).isNotNull();
+    assertThat(kernelElement("10.0.0.1")).isNull();
+    assertThat(kernelElement("10.0.0.2")).isNotNull();
   }
 
   @Test
   void doesNotRestoreAnElementWhoseDeletionIsCommittedDuringTheWrite() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
+    replicateElement("10.0.0.1", 0x200, 60_000);
     Mutation deletion = new Mutation.Delete(session("10.0.0.1", 0, 0).toRecord().key());
     isSeen =
         key -> {
@@ -85,26 +85,26 @@ class NftSinkTest extends NftSinkFixture {
 
     ScopeReport report = write();
 
-    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(kernel.liveElements(CLIENTS)).isEmpty();
     assertThat(report.complete()).isTrue();
   }
 
   @Test
-  void whatSomebodyTookOutWhileTheSourceSpeaksStaysOut() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
+  void doesNotRestoreElementDeletedLocallyDuringIngest() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 60_000);
     seen.add(address("10.0.0.1"));
     ScopeReport report = write();
-    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(kernel.liveElements(CLIENTS)).isEmpty();
     assertThat(report.notes()).anyMatch(note -> note.startsWith("1 elements were deleted"));
   }
 
   @Test
-  void theLatestEndsAreInWhenTheMapIsFull() throws Exception {
+  void prefersLatestExpiringElementsWhenMapIsFull() throws Exception {
     clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 10);
     kernel.add(clients);
-    put("10.0.0.1", 0x200, 1_000);
+    putInKernel("10.0.0.1", 0x200, 1_000);
     for (int i = 1; i <= 20; i++) {
-      hold("10.0.0." + i, 0x200, i * 1_000L + 60_000);
+      replicateElement("10.0.0." + i, 0x200, i * 1_000L + 60_000);
     }
     ScopeReport foreseen = write(true, WriteOrder.Fence.NONE).get(0);
     assertThat(foreseen.applied()).isEqualTo(10);
@@ -113,33 +113,33 @@ class NftSinkTest extends NftSinkFixture {
     ScopeReport report = write();
     assertThat(report.applied()).isEqualTo(10);
     assertThat(report.reasons()).containsOnly(entry(Reason.TABLE_FULL, 10L));
-    assertThat(there("10.0.0.20")).isNotNull();
-    assertThat(there("10.0.0.12")).isNotNull();
-    assertThat(there("10.0.0.11")).isNull();
-    assertThat(there("10.0.0.1").endMs()).as("it needs no room").isEqualTo(now + 61_000);
+    assertThat(kernelElement("10.0.0.20")).isNotNull();
+    assertThat(kernelElement("10.0.0.12")).isNotNull();
+    assertThat(kernelElement("10.0.0.11")).isNull();
+    assertThat(kernelElement("10.0.0.1").endMs()).as("it needs no room").isEqualTo(now + 61_000);
     assertThat(sink.warnings()).extracting(Warning::code).containsExactly("nft-map-full");
   }
 
   @Test
-  void whoChangesBetweenLookAndWriteIsLookedAtAnew() throws Exception {
+  void rechecksElementsThatChangeBetweenReadAndWrite() throws Exception {
     for (int i = 1; i <= 4; i++) {
-      hold("10.0.0." + i, 0x200, 60_000);
+      replicateElement("10.0.0." + i, 0x200, 60_000);
     }
-    put("10.0.0.1", 0x200, 20_000);
+    putInKernel("10.0.0.1", 0x200, 20_000);
     AtomicInteger times = new AtomicInteger();
     kernel.before =
         () -> {
           if (times.getAndIncrement() == 0) {
-            kernel.of(CLIENTS).clear(); // its time was over
-            kernel.of(CLIENTS).putAll(packets("10.0.0.2", 0x201, 120_000));
-            kernel.of(CLIENTS).putAll(packets("10.0.0.3", 0x201, 10_000));
+            kernel.liveElements(CLIENTS).clear(); // its time was over
+            kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x201, 120_000));
+            kernel.liveElements(CLIENTS).putAll(packets("10.0.0.3", 0x201, 10_000));
           }
         };
     ScopeReport report = write();
     assertThat(report.applied()).isEqualTo(3);
     assertThat(report.unchanged()).isEqualTo(1);
-    assertThat(there("10.0.0.2").data()).isEqualTo(MARK.swapMarks(mark(0x201)));
-    assertThat(there("10.0.0.3").data()).isEqualTo(MARK.swapMarks(mark(0x200)));
+    assertThat(kernelElement("10.0.0.2").data()).isEqualTo(MARK.swapMarks(mark(0x201)));
+    assertThat(kernelElement("10.0.0.3").data()).isEqualTo(MARK.swapMarks(mark(0x200)));
   }
 
   private java.util.Map<Bytes, Element> packets(String address, int mark, long leftMs) {
@@ -152,37 +152,37 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void whatTookLongToSendIsPutRightButForWhomAPacketRefreshed() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
-    hold("10.0.0.2", 0x200, 60_000);
+  void correctsExpiryAfterSlowWriteUnlessPacketRefreshedElement() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 60_000);
+    replicateElement("10.0.0.2", 0x200, 60_000);
     kernel.lateMs = 200;
     kernel.after =
         () -> {
           if (kernel.writes.size() == 1) {
-            kernel.of(CLIENTS).putAll(packets("10.0.0.2", 0x200, 120_000));
+            kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x200, 120_000));
           }
         };
     assertThat(write().applied()).isEqualTo(2);
-    assertThat(there("10.0.0.1").endMs()).isEqualTo(now + 60_000);
-    assertThat(there("10.0.0.2").endMs()).isEqualTo(now + 120_000);
+    assertThat(kernelElement("10.0.0.1").endMs()).isEqualTo(now + 60_000);
+    assertThat(kernelElement("10.0.0.2").endMs()).isEqualTo(now + 120_000);
     assertThat(kernel.writes).containsExactly(2, 1);
   }
 
   @Test
-  void aFenceEndsAWriteBetweenTwoChunks() throws Exception {
-    for (int i = 0; i < 3 * ElementWriter.CHUNK; i++) {
-      hold("10.0." + i / 250 + "." + i % 250, 0x200, 60_000);
+  void fencingStopsWriteBetweenChunks() throws Exception {
+    for (int i = 0; i < 3 * ElementWriter.CHUNK_SIZE; i++) {
+      replicateElement("10.0." + i / 250 + "." + i % 250, 0x200, 60_000);
     }
     AtomicInteger chunks = new AtomicInteger();
     assertThatThrownBy(() -> write(false, () -> chunks.incrementAndGet() < 3))
         .isInstanceOf(FencedException.class)
         .hasMessageContainingAll(" 1000 ", CLIENTS);
-    assertThat(kernel.of(CLIENTS)).hasSize(2 * ElementWriter.CHUNK);
+    assertThat(kernel.liveElements(CLIENTS)).hasSize(2 * ElementWriter.CHUNK_SIZE);
   }
 
   @Test
-  void aMapThatIsMissingOrOfAnotherTypeIsNamed() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
+  void warnsWhenMapIsMissingOrHasDifferentType() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 60_000);
     kernel.remove(CLIENTS);
     ScopeReport missing = write();
     assertThat(missing.reasons()).containsOnly(entry(Reason.TABLE_MISSING, 1L));
@@ -200,17 +200,17 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void aMapThatAPromotionWouldMissIsNamedBeforeIt() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
-    sink.compare(cluster.table());
-    assertThat(sink.lacking()).isEmpty();
+  void warnsAboutMissingMapBeforePromotion() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 60_000);
+    sink.checkForMissingMaps(cluster.table());
+    assertThat(sink.missingMapsWarning()).isEmpty();
     kernel.remove(CLIENTS);
-    sink.compare(cluster.table());
-    assertThat(sink.lacking()).map(Warning::code).contains("nft-map-missing");
+    sink.checkForMissingMaps(cluster.table());
+    assertThat(sink.missingMapsWarning()).map(Warning::code).contains("nft-map-missing");
   }
 
   @Test
-  void whatALaterReleaseWroteIsRefusedByName() throws Exception {
+  void refusesRecordEncodedByNewerRelease() throws Exception {
     OpaqueRecord record = session("10.0.0.1", 0x200, 60_000).toRecord();
     cluster.apply(
         new Mutation.Put(new OpaqueRecord(record.key(), record.usedMs(), Bytes.of((byte) 2))));
@@ -222,8 +222,8 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void aMapThatWasMadeAnewIsToldOnce() throws Exception {
-    hold("10.0.0.1", 0x200, 60_000);
+  void reportsRecreatedMapOnce() throws Exception {
+    replicateElement("10.0.0.1", 0x200, 60_000);
     write();
     kernel.add(shape(CLIENTS, "2", FieldType.IPV4_ADDR, 0));
     assertThat(sink.emptied()).containsExactly(map(CLIENTS));
@@ -231,35 +231,35 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void operatorsTakeOutElementsAndEmptyMaps() throws Exception {
-    put("10.0.0.1", 0x200, 60_000);
-    put("10.0.0.2", 0x200, 60_000);
-    put("10.0.0.3", 0x200, 60_000);
+  void deletesElementsAndClearsMapsOnOperatorRequest() throws Exception {
+    putInKernel("10.0.0.1", 0x200, 60_000);
+    putInKernel("10.0.0.2", 0x200, 60_000);
+    putInKernel("10.0.0.3", 0x200, 60_000);
     assertThat(
-            sink.forget(
+            sink.deleteElements(
                 List.of(
                     session("10.0.0.1", 0, 0).toRecord().key(),
                     session("10.0.0.9", 0, 0).toRecord().key())))
         .isEqualTo(1);
-    assertThat(there("10.0.0.1")).isNull();
+    assertThat(kernelElement("10.0.0.1")).isNull();
     assertThat(sink.clear(Set.of(map("inet shop others")))).isEmpty();
     assertThat(sink.clear(Set.of())).containsExactly(entry(map(CLIENTS), 2));
-    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(kernel.liveElements(CLIENTS)).isEmpty();
   }
 
   @Test
   void clearDeletesAnElementThatSeveralListingsOmit() throws Exception {
-    kernel.of(CLIENTS).putAll(packets("10.0.0.1", 0x200, 10_000));
-    kernel.of(CLIENTS).putAll(packets("10.0.0.2", 0x200, 10_000));
-    Bytes hidden = there("10.0.0.2").key();
+    kernel.liveElements(CLIENTS).putAll(packets("10.0.0.1", 0x200, 10_000));
+    kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x200, 10_000));
+    Bytes hidden = kernelElement("10.0.0.2").key();
     kernel.lists = 0;
     kernel.omitted = element -> kernel.lists <= 3 && element.key().equals(hidden);
 
     assertThat(sink.clear(Set.of())).containsExactly(entry(map(CLIENTS), 2));
-    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(kernel.liveElements(CLIENTS)).isEmpty();
   }
 
-  private ScopeReport routine(Scope... scopes) throws Exception {
+  private ScopeReport standbySyncWrite(Scope... scopes) throws Exception {
     return sink.write(
             new WriteOrder(
                 cluster.table(), Set.of(scopes), false, false, WriteOrder.Fence.NONE, true))
@@ -268,27 +268,29 @@ class NftSinkTest extends NftSinkFixture {
 
   /** A follower's map of many clients is not read for each of them that comes. */
   @Test
-  void aRoutineWriteLooksAtWhatChangedAlone() throws Exception {
+  void standbySyncWritesOnlyChangedElementsWithoutListingMap() throws Exception {
     for (int i = 1; i <= 100; i++) {
-      hold("10.0.0." + i, 0x200, 60_000);
+      replicateElement("10.0.0." + i, 0x200, 60_000);
     }
-    routine();
+    standbySyncWrite();
     kernel.lists = 0;
-    hold("10.0.0.1", 0x201, 90_000);
-    hold("10.0.0.101", 0x200, 90_000);
-    drop("10.0.0.2");
+    replicateElement("10.0.0.1", 0x201, 90_000);
+    replicateElement("10.0.0.101", 0x200, 90_000);
+    deleteReplicatedElement("10.0.0.2");
 
-    ScopeReport report = routine(map(CLIENTS));
+    ScopeReport report = standbySyncWrite(map(CLIENTS));
 
     assertThat(kernel.lists).isZero();
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.removed()).isEqualTo(1);
     assertThat(report.unchanged()).isEqualTo(98);
-    assertThat(there("10.0.0.1").endMs()).isEqualTo(now + 90_000);
-    assertThat(there("10.0.0.2")).isNull();
+    assertThat(kernelElement("10.0.0.1").endMs()).isEqualTo(now + 90_000);
+    assertThat(kernelElement("10.0.0.2")).isNull();
 
-    kernel.of(CLIENTS).remove(address("10.0.0.3"));
-    assertThat(routine(map(CLIENTS)).applied()).as("what others did is seen later").isZero();
-    assertThat(routine().applied()).isEqualTo(1);
+    kernel.liveElements(CLIENTS).remove(address("10.0.0.3"));
+    assertThat(standbySyncWrite(map(CLIENTS)).applied())
+        .as("what others did is seen later")
+        .isZero();
+    assertThat(standbySyncWrite().applied()).isEqualTo(1);
   }
 }

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.Test;
 /** Writes into maps of the kernel, while others change them. */
 @Tag("long")
 class RealMapsTest {
-  private static final long LIFE = 120_000;
+  private static final long TIMEOUT_MS = 120_000;
 
   private final TableIntake cluster = new TableIntake();
   private final long seed = System.nanoTime();
@@ -51,8 +51,8 @@ class RealMapsTest {
   private NftSink sink;
 
   @BeforeAll
-  static void onlyRoot() {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+  static void assumeRoot() {
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
   }
 
   @BeforeEach
@@ -69,8 +69,8 @@ class RealMapsTest {
             false,
             Map.of("inet shop served", "inet shop backends"),
             Map.of());
-    SharedMaps shared = new SharedMaps(this::open);
-    sink = new NftSink(config, shared, new WrittenMaps(shared), (map, key) -> false);
+    SharedNftConnection shared = new SharedNftConnection(this::open);
+    sink = new NftSink(config, shared, new WrittenNftMapTracker(shared), (map, key) -> false);
   }
 
   @AfterEach
@@ -97,7 +97,7 @@ class RealMapsTest {
   }
 
   /** The cluster holds a client that was seen so long ago. */
-  private NftEntry hold(MapShape map, int client, int mark, long agoMs) {
+  private NftEntry replicateElement(MapShape map, int client, int mark, long agoMs) {
     NftEntry entry =
         new NftEntry(
             map.name(),
@@ -105,13 +105,13 @@ class RealMapsTest {
             number(0x0A000000 + client),
             map.data(),
             number(mark),
-            LIFE,
+            TIMEOUT_MS,
             System.currentTimeMillis() - agoMs);
     cluster.apply(new Mutation.Put(entry.toRecord()));
     return entry;
   }
 
-  private Map<Bytes, Element> there(MapShape map) throws Exception {
+  private Map<Bytes, Element> kernelElements(MapShape map) throws Exception {
     Map<Bytes, Element> there = new HashMap<>();
     kernel.list(map, each -> there.put(each.key(), each));
     return there;
@@ -129,14 +129,14 @@ class RealMapsTest {
   }
 
   @Test
-  void tenThousandElementsHaveTheTimeThatTheyHadLeft() throws Exception {
+  void preservesRemainingTimeoutOfTenThousandElements() throws Exception {
     MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     List<NftEntry> held = new ArrayList<>();
     for (int i = 0; i < 10_000; i++) {
-      held.add(hold(map, i, 0x200 + random.nextInt(2), random.nextInt(90_000)));
+      held.add(replicateElement(map, i, 0x200 + random.nextInt(2), random.nextInt(90_000)));
     }
     assertThat(write(map).applied()).isEqualTo(10_000);
-    Map<Bytes, Element> there = there(map);
+    Map<Bytes, Element> there = kernelElements(map);
     long off = 0;
     for (NftEntry each : held) {
       Element wanted = each.element(map);
@@ -144,34 +144,36 @@ class RealMapsTest {
       assertThat(here.data()).isEqualTo(wanted.data());
       off = Math.max(off, Math.abs(here.endMs() - wanted.endMs()));
     }
-    assertThat(off).isLessThanOrEqualTo(ElementWriter.SLACK_MS);
+    assertThat(off).isLessThanOrEqualTo(ElementWriter.EXPIRY_TOLERANCE_MS);
     System.out.println("ends are off by " + off + " ms at most");
     ScopeReport again = write(map);
     assertThat(again.unchanged()).isEqualTo(10_000);
   }
 
   @Test
-  void aFullMapHasTheLatestEnds() throws Exception {
+  void prefersLatestExpiringElementsWhenMapIsFull() throws Exception {
     MapShape map =
         map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m; size 1000;");
     for (int i = 0; i < 2_500; i++) {
-      hold(map, i, 0x200, 10L * i);
+      replicateElement(map, i, 0x200, 10L * i);
     }
     ScopeReport report = write(map);
     assertThat(report.applied()).isEqualTo(1_000);
     assertThat(report.reasons()).containsOnly(entry(Reason.TABLE_FULL, 1_500L));
-    assertThat(there(map)).hasSize(1_000).containsKeys(number(0x0A000000), number(0x0A0003E7));
+    assertThat(kernelElements(map))
+        .hasSize(1_000)
+        .containsKeys(number(0x0A000000), number(0x0A0003E7));
     assertThat(sink.warnings()).extracting("code").containsExactly("nft-map-full");
   }
 
   /** Packets refresh clients, send them to other backends and bring new ones, all the while. */
   @Test
-  void packetsGoOnMeanwhile() throws Exception {
+  void losesNoElementsWhenPacketsUpdateMapDuringWrite() throws Exception {
     MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     int clients = 20_000;
     List<Element> held = new ArrayList<>();
     for (int i = 0; i < clients; i++) {
-      held.add(hold(map, i, 0x200, random.nextInt(110_000)).element(map));
+      held.add(replicateElement(map, i, 0x200, random.nextInt(110_000)).element(map));
     }
     AtomicBoolean over = new AtomicBoolean();
     AtomicInteger packets = new AtomicInteger();
@@ -207,7 +209,7 @@ class RealMapsTest {
     for (Element each : kernel.get(map, held.stream().map(Element::key).toList())) {
       there.put(each.key(), each);
     }
-    long expiredBeforeMs = System.currentTimeMillis() + ElementWriter.SLACK_MS;
+    long expiredBeforeMs = System.currentTimeMillis() + ElementWriter.EXPIRY_TOLERANCE_MS;
     long shortened =
         seen.entrySet().stream()
             .filter(each -> each.getValue() > expiredBeforeMs)
@@ -223,7 +225,7 @@ class RealMapsTest {
   /** What an update does, in the one way that a program can: the end is a life from now. */
   private static void packet(NftMaps maps, MapShape map, Bytes client, Map<Bytes, Long> seen)
       throws Exception {
-    long end = System.currentTimeMillis() + LIFE;
+    long end = System.currentTimeMillis() + TIMEOUT_MS;
     Element fresh = new Element(client, map.data().swapMarks(number(0x201)), 0, end);
     List<Bytes> old = maps.get(map, List.of(client)).stream().map(Element::key).toList();
     if (maps.write(map, old, List.of(fresh)).isEmpty()) {
@@ -232,10 +234,10 @@ class RealMapsTest {
   }
 
   @Test
-  void whoseTimeEndsDuringTheWriteIsNoMismatch() throws Exception {
+  void elementExpiringDuringWriteIsNotAMismatch() throws Exception {
     MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     for (int i = 0; i < 20_000; i++) {
-      hold(map, i, 0x200, LIFE - random.nextInt(400));
+      replicateElement(map, i, 0x200, TIMEOUT_MS - random.nextInt(400));
     }
     ScopeReport report = write(map);
     assertThat(report.complete()).as("%s", report).isTrue();
@@ -243,35 +245,35 @@ class RealMapsTest {
   }
 
   @Test
-  void aFenceEndsIt() throws Exception {
+  void fencingStopsWriteBetweenChunks() throws Exception {
     MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
-    for (int i = 0; i < 3 * ElementWriter.CHUNK; i++) {
-      hold(map, i, 0x200, 0);
+    for (int i = 0; i < 3 * ElementWriter.CHUNK_SIZE; i++) {
+      replicateElement(map, i, 0x200, 0);
     }
     AtomicInteger chunks = new AtomicInteger();
     assertThatThrownBy(() -> write(map, () -> chunks.incrementAndGet() < 2))
         .isInstanceOf(FencedException.class);
-    assertThat(there(map)).hasSize(ElementWriter.CHUNK);
+    assertThat(kernelElements(map)).hasSize(ElementWriter.CHUNK_SIZE);
   }
 
   @Test
   void backendsThatTheRulesDoNotAcceptAreNotWritten() throws Exception {
     MapShape map = map("served", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
-    hold(map, 1, 0x200, 0);
-    hold(map, 2, 0x209, 0);
+    replicateElement(map, 1, 0x200, 0);
+    replicateElement(map, 2, 0x209, 0);
     assertThat(write(map).notes()).anyMatch(note -> note.contains("does not exist"));
-    assertThat(there(map)).hasSize(2);
+    assertThat(kernelElements(map)).hasSize(2);
     host.run("nft", "add set inet shop backends { type mark; flags interval; }");
     assertThat(write(map).notes()).anyMatch(note -> note.contains("its keys are intervals"));
     host.run("nft", "delete set inet shop backends");
     host.run("nft", "flush map inet shop served");
     host.run("nft", "add set inet shop backends { type mark; elements = { 0x200, 0x201 }; }");
     assertThat(write(map).reasons()).containsOnly(entry(Reason.UNKNOWN_BACKEND, 1L));
-    assertThat(there(map)).hasSize(1);
+    assertThat(kernelElements(map)).hasSize(1);
   }
 
   @Test
-  void setsAndJoinedKeysAreWrittenAsNftWritesThem() throws Exception {
+  void writesSetsAndConcatenatedKeysInNftFormat() throws Exception {
     host.run(
         "nft",
         "add set inet shop affinity-1/a/b__tcp/80 { type ipv4_addr; flags dynamic,timeout;"

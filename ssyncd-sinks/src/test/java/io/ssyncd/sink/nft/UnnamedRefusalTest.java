@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /** Writes to a kernel whose errors do not name the refused element. */
 class UnnamedRefusalTest extends NftSinkFixture {
   private final List<Element> wanted =
-      IntStream.range(0, 2 * ElementWriter.CHUNK).mapToObj(i -> element(i, 60_000)).toList();
+      IntStream.range(0, 2 * ElementWriter.CHUNK_SIZE).mapToObj(i -> element(i, 60_000)).toList();
 
   @BeforeEach
   void useAnOldKernel() {
@@ -29,7 +29,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
   private Element element(int client, long leftMs) {
     Bytes key = Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt(client).array());
-    return new Element(key, mark(0x200), LIFE, now + leftMs);
+    return new Element(key, mark(0x200), TIMEOUT_MS, now + leftMs);
   }
 
   private ElementWriter writer(Map<Bytes, Element> believedPresent) {
@@ -38,16 +38,16 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
   @Test
   void keepsAnElementThatAPacketAddedAndReplacesOneThatExpired() throws Exception {
-    Element fromPacket = element(7, LIFE);
-    kernel.of(CLIENTS).put(fromPacket.key(), fromPacket);
+    Element fromPacket = element(7, TIMEOUT_MS);
+    kernel.liveElements(CLIENTS).put(fromPacket.key(), fromPacket);
     Element expired = element(600, 1_000);
     ElementWriter writer = writer(Map.of(expired.key(), expired));
 
     writer.put(wanted, false);
 
     assertThat(writer.written()).hasSize(wanted.size() - 1);
-    assertThat(writer.inPlace()).isEqualTo(1);
-    assertThat(kernel.of(CLIENTS)).hasSize(wanted.size()).containsValue(fromPacket);
+    assertThat(writer.upToDateCount()).isEqualTo(1);
+    assertThat(kernel.liveElements(CLIENTS)).hasSize(wanted.size()).containsValue(fromPacket);
   }
 
   @Test
@@ -58,8 +58,9 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
     writer.put(wanted, false);
 
-    assertThat(kernel.of(CLIENTS).values()).containsExactlyElementsOf(wanted.subList(0, 137));
-    assertThat(writer.full()).isEqualTo(wanted.size() - 137);
+    assertThat(kernel.liveElements(CLIENTS).values())
+        .containsExactlyElementsOf(wanted.subList(0, 137));
+    assertThat(writer.noSpaceCount()).isEqualTo(wanted.size() - 137);
     assertThat(writer.failed()).isEmpty();
     assertThat(kernel.writes).hasSizeLessThan(20);
   }
@@ -72,7 +73,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
     writer.put(wanted, false);
 
     assertThat(writer.failed()).containsOnlyKeys(wanted.get(321));
-    assertThat(kernel.of(CLIENTS)).hasSize(wanted.size() - 1);
+    assertThat(kernel.liveElements(CLIENTS)).hasSize(wanted.size() - 1);
   }
 
   @Test
@@ -87,11 +88,11 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
   @Test
   void deletesTheOtherElementsIfOneHasExpired() throws Exception {
-    wanted.subList(1, 10).forEach(each -> kernel.of(CLIENTS).put(each.key(), each));
+    wanted.subList(1, 10).forEach(each -> kernel.liveElements(CLIENTS).put(each.key(), each));
     List<Bytes> keys = wanted.subList(0, 10).stream().map(Element::key).toList();
 
     assertThat(writer(Map.of()).remove(keys)).isEqualTo(9);
-    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(kernel.liveElements(CLIENTS)).isEmpty();
   }
 
   @Test

@@ -21,9 +21,9 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableListener;
-import io.ssyncd.testkit.OldBackup;
+import io.ssyncd.testkit.LegacyBackupSimulator;
+import io.ssyncd.testkit.ProtocolCaptures;
 import io.ssyncd.testkit.TableIntake;
-import io.ssyncd.testkit.Vectors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -47,15 +47,15 @@ import org.junit.jupiter.api.Test;
 /** Old backups, as doubles of them see us. */
 @Tag("long")
 class BackupListenerTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final String HOST = "127.0.0.1";
   private static final String LONG_KEY = "k".repeat(200);
 
   private final TableIntake cluster = new TableIntake();
   private final AtomicBoolean leads = new AtomicBoolean(true);
   private final int port = freePort();
-  private final Places places = new Places();
-  private BackupListener listener = listener("127.0.0.1/32", 1 << 18, PATIENCE);
+  private final FakePositionMapping places = new FakePositionMapping();
+  private BackupListener listener = listener("127.0.0.1/32", 1 << 18, TIMEOUT);
 
   private static int freePort() {
     try (ServerSocket probe = new ServerSocket(0, 1, InetAddress.getByName(HOST))) {
@@ -65,12 +65,12 @@ class BackupListenerTest {
     }
   }
 
-  private BackupListener listener(String allow, int waiting, Duration patience) {
+  private BackupListener listener(String allow, int waiting, Duration timeout) {
     SessionTable table = cluster.table();
     return new BackupListener(
         new BackupListenerConfig(
                 InetSocketAddress.createUnresolved(HOST, port), List.of(AddressRange.parse(allow)))
-            .withBounds(waiting, patience),
+            .withBounds(waiting, timeout),
         table,
         new BackupListener.Changes() {
           @Override
@@ -101,7 +101,7 @@ class BackupListenerTest {
   }
 
   private static void until(Callable<Boolean> condition) {
-    await().atMost(PATIENCE).until(condition);
+    await().atMost(TIMEOUT).until(condition);
   }
 
   private static HttpSession session(long service, String key, long seconds) {
@@ -120,13 +120,13 @@ class BackupListenerTest {
 
   /** It stayed connected to a node that did not lead any more. */
   @Test
-  void aBackupThatWasTakenWhileThePortWasClosedIsLetGo() throws IOException {
+  void closesConnectionAcceptedWhileListenerWasClosing() throws IOException {
     InetAddress host = InetAddress.getByName(HOST);
     try (ServerSocket shut = new ServerSocket(0, 1, host);
         Socket backup = new Socket(host, shut.getLocalPort());
         Socket taken = shut.accept()) {
       shut.close();
-      listener.begin(taken, shut);
+      listener.startConnection(taken, shut);
       assertThat(taken.isClosed()).isTrue();
       assertThat(backup.getInputStream().read()).isEqualTo(-1);
     }
@@ -134,12 +134,12 @@ class BackupListenerTest {
   }
 
   @Test
-  void aBackupIsToldOfEverythingAndThenOfWhatHappens() {
+  void sendsFullStateAndThenIncrementalChanges() {
     for (int i = 0; i < 2_000; i++) {
       put(session(0, "k" + i, 100));
     }
     cluster.apply(new Mutation.Put(entry(1, 5, 6, 7)));
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 2_000);
       assertThat(backup.sessions()).containsEntry("f1 0 0 k7", "1 10.0.0.1 100");
       assertThat(backup.entries()).containsEntry("T1 10.0.0.1", "64 5 6 7");
@@ -155,17 +155,17 @@ class BackupListenerTest {
       cluster.apply(new Mutation.ClearScope(Scope.farm("f1")));
       command(new Entry.Operation.Clear(Kind.RECENT, null));
       until(() -> backup.sessions().isEmpty() && backup.entries().isEmpty());
-      assertThat(backup.clears()).isEqualTo(1);
+      assertThat(backup.clearCount()).isEqualTo(1);
     }
     until(() -> listener.figures().connected() == 0);
   }
 
   /** It was deleted everywhere but there. */
   @Test
-  void whatIsPurgedIsForgottenByOldBackupsAsWell() {
+  void propagatesPurgeToLegacyBackups() {
     put(session(0, "forget", 1));
     put(session(0, "keep", 1));
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 2);
       SessionTable table = cluster.table();
       BatchBuilder purge = new BatchBuilder();
@@ -183,14 +183,14 @@ class BackupListenerTest {
   }
 
   @Test
-  void whatTheProtocolCannotCarryIsCountedAndNotSent() {
+  void countsAndSkipsRecordsTheLegacyProtocolCannotEncode() {
     put(session(300, "a", 1));
     put(session(1, "b", 1));
     put(session(2, "c", 1));
     put(new HttpSession(session(1, "d", 1).key(), 256, Bytes.utf8("10.0.0.1"), 1000));
     cluster.apply(
         new Mutation.Put(new RecentEntry(new RecentKey("T1", Bytes.of(new byte[16])), 64, 1L)));
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 2);
       assertThat(backup.sessions()).containsOnlyKeys("f1 0 1 b", "f1 0 2 c");
       assertThat(listener.figures().notSent())
@@ -211,7 +211,7 @@ class BackupListenerTest {
   }
 
   /** This host's Pound: one listener whose service {@code 0xaaaa0003} is at position 3. */
-  private static final class Places implements HostRecords {
+  private static final class FakePositionMapping implements HostRecords {
     volatile boolean known = true;
 
     @Override
@@ -238,10 +238,10 @@ class BackupListenerTest {
   }
 
   @Test
-  void sessionsThatAreKeptByLabelsAreToldByPositions() {
+  void sendsLabelledSessionsByPosition() {
     put(labelled(0xaaaa_0003L, "a", 1));
     put(labelled(0xaaaa_0007L, "b", 1));
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().equals(Map.of("f1 0 3 a", "1 10.0.0.1 1")));
       put(labelled(0xaaaa_0003L, "c", 2));
       cluster.apply(new Mutation.Delete(labelled(0xaaaa_0003L, "a", 1).key()));
@@ -255,11 +255,11 @@ class BackupListenerTest {
 
   /** The leader puts it under its label, and then deletes what is there by position. */
   @Test
-  void aSessionThatGetsALabelStaysWithTheOldBackup() {
+  void legacyBackupKeepsSessionWhenItIsConvertedToLabels() {
     put(session(3, "a", 1));
     put(session(3, "b", 1));
     put(labelled(0xaaaa_0003L, "b", 5));
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       Map<String, String> both = Map.of("f1 0 3 a", "1 10.0.0.1 1", "f1 0 3 b", "1 10.0.0.1 5");
       until(() -> backup.sessions().equals(both));
       put(labelled(0xaaaa_0003L, "a", 1));
@@ -276,10 +276,10 @@ class BackupListenerTest {
 
   /** A leader may serve old backups before its Pound has come. */
   @Test
-  void sessionsAreToldOnceTheirPlacesAreKnown() {
+  void sendsLabelledSessionsOncePositionsAreKnown() {
     places.known = false;
     put(labelled(0xaaaa_0003L, "a", 1));
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> listener.figures().notSent().containsKey("no-place"));
       assertThat(backup.sessions()).isEmpty();
       places.known = true;
@@ -289,12 +289,12 @@ class BackupListenerTest {
   }
 
   @Test
-  void aBackupThatDoesNotReadIsCutOffAndHoldsNobody() {
+  void disconnectsSlowBackupWithoutBlockingOthers() {
     listener.close();
-    listener = listener("127.0.0.1/32", 5_000, PATIENCE);
+    listener = listener("127.0.0.1/32", 5_000, TIMEOUT);
     lead();
-    try (OldBackup slow = new OldBackup(HOST, port);
-        OldBackup good = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator slow = new LegacyBackupSimulator(HOST, port);
+        LegacyBackupSimulator good = new LegacyBackupSimulator(HOST, port)) {
       put(session(0, "k", 1));
       until(() -> slow.sessions().size() == 1 && good.sessions().size() == 1);
       slow.stall();
@@ -312,14 +312,14 @@ class BackupListenerTest {
   }
 
   @Test
-  void aBackupThatReadsNothingForTooLongIsCutOff() {
+  void disconnectsBackupAfterWriteTimeout() {
     listener.close();
     listener = listener("127.0.0.1/32", 1 << 18, Duration.ofMillis(300));
     for (int i = 0; i < 15_000; i++) {
       put(session(0, "a-key-that-takes-some-room-in-every-buffer-on-the-way-" + i, 1));
     }
     lead();
-    try (Silent backup = new Silent()) {
+    try (NonReadingBackup backup = new NonReadingBackup()) {
       backup.hello();
       until(() -> listener.figures().dropped().containsKey("does-not-read"));
       until(() -> listener.figures().connected() == 0);
@@ -327,10 +327,10 @@ class BackupListenerTest {
   }
 
   /** Says hello and reads nothing. */
-  private final class Silent implements AutoCloseable {
+  private final class NonReadingBackup implements AutoCloseable {
     private final Socket socket = new Socket();
 
-    Silent() {
+    NonReadingBackup() {
       try {
         socket.setReceiveBufferSize(4 * 1024);
         socket.connect(new InetSocketAddress(HOST, port));
@@ -340,10 +340,10 @@ class BackupListenerTest {
     }
 
     void hello() {
-      say(Vectors.bytes("50"));
+      send(ProtocolCaptures.bytes("50"));
     }
 
-    void say(byte[] bytes) {
+    void send(byte[] bytes) {
       try {
         socket.getOutputStream().write(bytes);
       } catch (IOException e) {
@@ -362,36 +362,37 @@ class BackupListenerTest {
   }
 
   @Test
-  void strangersAndThoseWhoSayAnythingElseAreLetGo() {
-    try (Silent hostile = new Silent()) {
-      hostile.say("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+  void disconnectsDisallowedAddressesAndInvalidHandshakes() {
+    try (NonReadingBackup hostile = new NonReadingBackup()) {
+      hostile.send("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
       until(() -> listener.figures().connected() == 0);
     }
-    try (Silent hostile = new Silent()) {
-      hostile.say(Vectors.bytes("51"));
+    try (NonReadingBackup hostile = new NonReadingBackup()) {
+      hostile.send(ProtocolCaptures.bytes("51"));
       until(() -> listener.figures().dropped().containsKey("no-backup"));
     }
     listener.close();
-    listener = listener("10.99.0.0/16", 1 << 18, PATIENCE);
+    listener = listener("10.99.0.0/16", 1 << 18, TIMEOUT);
     lead();
-    try (OldBackup stranger = new OldBackup(HOST, port)) {
-      until(() -> stranger.ended());
+    try (LegacyBackupSimulator stranger = new LegacyBackupSimulator(HOST, port)) {
+      until(() -> stranger.isDisconnected());
       assertThat(listener.figures().dropped()).containsEntry("stranger", 1L);
     }
   }
 
   @Test
-  void whoDoesNotLeadHasNoOpenPortForABackupWouldForgetWhatItHas() {
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+  void listensOnlyWhileLeader() {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       put(session(0, "k", 1));
       until(() -> backup.sessions().size() == 1);
       leads.set(false);
       listener.look();
-      until(() -> backup.ended() && !listener.figures().listening());
+      until(() -> backup.isDisconnected() && !listener.figures().listening());
     }
-    assertThatThrownBy(() -> new OldBackup(HOST, port)).isInstanceOf(UncheckedIOException.class);
+    assertThatThrownBy(() -> new LegacyBackupSimulator(HOST, port))
+        .isInstanceOf(UncheckedIOException.class);
     lead();
-    try (OldBackup backup = new OldBackup(HOST, port)) {
+    try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 1);
     }
   }

@@ -6,7 +6,7 @@ import io.ssyncd.node.Intake;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
@@ -32,23 +32,24 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   /** Another Pound, whose file has these services in this order. */
-  private PoundStandIn pound(Farm farm) throws Exception {
+  private PoundSimulator pound(Farm farm) throws Exception {
     write(farm);
-    return closing(
-        PoundStandIn.start(farm, directory, new PoundStandIn.Options(Duration.ZERO, nowS::get, 1)));
+    return closeAfterTest(
+        PoundSimulator.start(
+            farm, directory, new PoundSimulator.Options(Duration.ZERO, nowS::get, 1)));
   }
 
-  private static Farm turned(Farm farm) {
+  private static Farm reversed(Farm farm) {
     List<Farm.Service> services = farm.listeners().get(0).services();
     Farm.Listener first =
         new Farm.Listener(
             farm.listeners().get(0).address(),
             farm.listeners().get(0).port(),
-            List.of(turned(services.get(1)), turned(services.get(0))));
+            List.of(reversed(services.get(1)), reversed(services.get(0))));
     return new Farm(farm.name(), List.of(first));
   }
 
-  private static Farm.Service turned(Farm.Service service) {
+  private static Farm.Service reversed(Farm.Service service) {
     List<Farm.Backend> backends = service.backends();
     return new Farm.Service(
         service.name(),
@@ -76,35 +77,35 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void sessionsFollowTheirServiceAndBackendIntoAPoundThatHasThemElsewhere() throws Exception {
+  void mapsLabelledSessionsToReorderedServicesAndBackends() throws Exception {
     Farm farm = named();
-    PoundStandIn one = pound(farm);
+    PoundSimulator one = pound(farm);
     intake.readsLabels = true;
     one.add(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = started();
     one.add(0, 1, key("ben"), 0);
-    within().until(() -> table.size() == 2);
+    awaitWithTimeout().until(() -> table.size() == 2);
     assertThat(replicated().keySet()).allMatch(key -> key.listener() == 0x8000_0050L);
     endpoint.close();
     one.close();
 
-    PoundStandIn other = pound(turned(farm));
+    PoundSimulator other = pound(reversed(farm));
     PoundEndpoint standby = endpoint();
-    live(standby);
+    awaitLive(standby);
     assertThat(write(standby).applied()).isEqualTo(2);
-    Map<HttpKey, HttpSession> held = held(other);
+    Map<HttpKey, HttpSession> held = sessionsIn(other);
     assertThat(held.get(httpKey(0, 1, "anna")).backend()).isZero();
     assertThat(held.get(httpKey(0, 0, "ben")).backend()).isEqualTo(1);
     assertThat(write(standby).unchanged()).isEqualTo(2);
   }
 
   @Test
-  void aStandbySaysBeforehandThatItWouldRefuseWhatHasAnotherNameHere() throws Exception {
-    PoundStandIn one = pound(named());
+  void standbyWarnsAboutRenamedServiceBeforeWriting() throws Exception {
+    PoundSimulator one = pound(named());
     intake.readsLabels = true;
     one.add(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = started();
-    within().until(() -> table.size() == 1);
+    awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.close();
     one.close();
 
@@ -112,31 +113,32 @@ class LabelledSessionsTest extends PoundFixture {
     Farm.Service renamed = named("shop", services.get(0));
     pound(new Farm(FARM, List.of(new Farm.Listener("127.0.0.1", 80, List.of(renamed)))));
     PoundEndpoint standby = endpoint();
-    live(standby);
+    awaitLive(standby);
     assertThat(standby.unprepared()).isEmpty();
-    within().until(() -> standby.readiness(table).orElseThrow().reason().contains("renamed"));
+    awaitWithTimeout()
+        .until(() -> standby.readiness(table).orElseThrow().reason().contains("renamed"));
     assertThat(standby.unprepared().orElseThrow().code()).isEqualTo("renamed-service");
     assertThat(write(standby).missing()).containsOnlyKeys("renamed-service");
 
     nowS.addAndGet(400); // more than any TTL of the farm
-    within().until(() -> standby.readiness(table).orElseThrow().equals(Readiness.READY));
+    awaitWithTimeout().until(() -> standby.readiness(table).orElseThrow().equals(Readiness.READY));
     assertThat(standby.unprepared()).isEmpty();
     assertThat(write(standby).missing()).isEmpty();
   }
 
   /** As while the members are upgraded one by one. */
   @Test
-  void ofASessionThatTheClusterKnowsByTwoNamesTheNewerIsWritten() throws Exception {
-    PoundStandIn pound = pound(named());
+  void writesNewerRecordWhenSessionHasBothLabelAndPositionKeys() throws Exception {
+    PoundSimulator pound = pound(named());
     intake.readsLabels = true;
     pound.add(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = started();
-    within().until(() -> table.size() == 1);
+    awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.source().stop();
     table.put(session(0, 0, 0, "anna", 100));
     assertThat(write(endpoint).complete()).isTrue();
     pound.delete(0, 0, key("anna"));
-    within()
+    awaitWithTimeout()
         .until(
             () -> {
               var unused =
@@ -145,54 +147,54 @@ class LabelledSessionsTest extends PoundFixture {
                       .write(
                           new WriteOrder(
                               table, Set.of(), false, false, WriteOrder.Fence.NONE, true));
-              return !held(pound).isEmpty();
+              return !sessionsIn(pound).isEmpty();
             });
-    assertThat(held(pound).get(httpKey(0, 0, "anna")).backend()).isEqualTo(1);
+    assertThat(sessionsIn(pound).get(httpKey(0, 0, "anna")).backend()).isEqualTo(1);
   }
 
   @Test
-  void refreshesAndDeletionsReachWhatCarriesLabels() throws Exception {
-    PoundStandIn pound = pound(named());
+  void replicatesRefreshesAndDeletionsOfLabelledSessions() throws Exception {
+    PoundSimulator pound = pound(named());
     intake.readsLabels = true;
     PoundEndpoint endpoint = started();
     pound.add(0, 0, key("anna"), 0);
-    within().until(() -> table.size() == 1);
+    awaitWithTimeout().until(() -> table.size() == 1);
     nowS.addAndGet(20);
     pound.touch(0, 0, key("anna"));
-    within()
+    awaitWithTimeout()
         .until(() -> replicated().values().iterator().next().lastAccessMs() == nowS.get() * 1000);
     nowS.addAndGet(400);
-    assertThat(pound.expire()).isPositive();
-    within().until(() -> table.size() == 0);
+    assertThat(pound.expireSessions()).isPositive();
+    awaitWithTimeout().until(() -> table.size() == 0);
     assertThat(endpoint.source().status().warnings()).isEmpty();
   }
 
   @Test
-  void whatCarriesPositionsIsBroughtUnderLabelsOnceAllMembersReadThem() throws Exception {
-    PoundStandIn pound = pound(named());
+  void convertsPositionsToLabelsOnceAllMembersSupportLabels() throws Exception {
+    PoundSimulator pound = pound(named());
     pound.add(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = started();
-    tableEquals(pound);
+    awaitReplicated(pound);
     HttpSession gone = session(0, 7, 0, "of a service that is not there", 10);
     table.put(gone);
     intake.readsLabels = true;
-    within().until(() -> !table.asMap().containsKey(httpKey(0, 0, "anna")));
+    awaitWithTimeout().until(() -> !table.asMap().containsKey(httpKey(0, 0, "anna")));
     assertThat(replicated()).hasSize(2).containsEntry(gone.key(), gone);
-    assertThat(endpoint.part(one("anna").key()).text("serviceName")).isEqualTo("web");
+    assertThat(endpoint.part(replicatedSession("anna").key()).text("serviceName")).isEqualTo("web");
     pound.add(0, 1, key("ben"), 0);
-    within().until(() -> table.size() == 3);
+    awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(replicated()).doesNotContainKey(httpKey(0, 1, "ben"));
   }
 
   @Test
-  void positionsAndLabelsOfASessionLeadToEachOther() throws Exception {
-    PoundStandIn pound = pound(named());
+  void convertsBetweenPositionsAndLabelsInBothDirections() throws Exception {
+    PoundSimulator pound = pound(named());
     intake.readsLabels = true;
     PoundEndpoint endpoint = started();
     pound.add(0, 1, key("ben"), 1);
-    within().until(() -> table.size() == 1);
+    awaitWithTimeout().until(() -> table.size() == 1);
 
-    HttpSession kept = one("ben");
+    HttpSession kept = replicatedSession("ben");
     assertThat(endpoint.part(kept.key()).text("serviceName")).isEqualTo("api");
     HttpSession told =
         new HttpSession(httpKey(0, 1, "ben"), 1, kept.address(), kept.lastAccessMs());
@@ -204,63 +206,63 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void whatIsNewerInPoundIsNotLostWhenItsSessionGetsALabel() throws Exception {
-    PoundStandIn pound = pound(named());
+  void labelConversionKeepsNewerLocalSession() throws Exception {
+    PoundSimulator pound = pound(named());
     pound.add(0, 0, key("anna"), 1);
     table.put(session(0, 0, 0, "anna", 100));
     Map<Object, Mutation> waiting = Collections.synchronizedMap(new LinkedHashMap<>());
-    Intake slow = new WaitingIntake(table, waiting);
+    Intake slow = new CoalescingIntake(table, waiting);
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     endpoint.source().start(slow);
-    within().until(() -> waiting.size() == 2);
+    awaitWithTimeout().until(() -> waiting.size() == 2);
     waiting.values().forEach(table::apply);
     assertThat(table.size()).isEqualTo(1);
-    assertThat(endpoint.here(one("anna")))
+    assertThat(endpoint.here(replicatedSession("anna")))
         .hasValueSatisfying(its -> assertThat(((HttpSession) its).backend()).isEqualTo(1));
   }
 
   @Test
-  void aDeletionThatIsHeldGoesOnBeingHeldWhenItsSessionGetsALabel() throws Exception {
-    PoundStandIn pound = pound(named());
+  void labelConversionKeepsDeletionDelayed() throws Exception {
+    PoundSimulator pound = pound(named());
     PoundEndpoint endpoint = started();
     pound.add(0, 0, key("anna"), 1);
     pound.add(0, 0, key("ben"), 1);
-    tableEquals(pound);
+    awaitReplicated(pound);
     pound.delete(0, 0, key("anna"));
-    within().until(() -> ((PoundSource) endpoint.source()).counters().held() == 1);
+    awaitWithTimeout().until(() -> ((PoundSource) endpoint.source()).counters().held() == 1);
 
     intake.readsLabels = true;
-    within().until(() -> replicated().keySet().stream().allMatch(HttpKey::isLabelled));
+    awaitWithTimeout().until(() -> replicated().keySet().stream().allMatch(HttpKey::isLabelled));
     assertThat(table.size()).isEqualTo(2);
 
     nowS.addAndGet(60);
-    within().until(() -> table.size() == 1);
-    assertThat(one("ben").key().isLabelled()).isTrue();
+    awaitWithTimeout().until(() -> table.size() == 1);
+    assertThat(replicatedSession("ben").key().isLabelled()).isTrue();
   }
 
   @Test
-  void aRefreshThatIsOnItsWayIsNotLostWhenItsSessionGetsALabel() throws Exception {
-    PoundStandIn pound = pound(named());
+  void labelConversionKeepsUncommittedRefresh() throws Exception {
+    PoundSimulator pound = pound(named());
     pound.add(0, 0, key("anna"), 1);
     table.put(session(0, 0, 1, "anna", 100));
-    BatchUnderWay log = new BatchUnderWay(table);
+    InFlightBatchIntake log = new InFlightBatchIntake(table);
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     endpoint.source().start(log);
     // The start and the end of the first dump each trigger a comparison. If both run after the
     // start, the uncommitted refresh is offered twice, so do not wait for an exact count.
-    within().until(() -> !log.waiting.isEmpty());
+    awaitWithTimeout().until(() -> !log.waiting.isEmpty());
 
     log.readsLabels = true;
-    within().until(() -> log.compared);
+    awaitWithTimeout().until(() -> log.compared);
     log.commit();
-    assertThat(one("anna").key().isLabelled()).isTrue();
-    assertThat(one("anna").lastAccessMs()).isEqualTo(nowS.get() * 1000);
+    assertThat(replicatedSession("anna").key().isLabelled()).isTrue();
+    assertThat(replicatedSession("anna").lastAccessMs()).isEqualTo(nowS.get() * 1000);
   }
 
   /** Commits what waits just before it takes a deletion, which then waits itself. */
-  private static final class BatchUnderWay implements Intake {
+  private static final class InFlightBatchIntake implements Intake {
     final MapTable table;
     final List<Mutation> waiting = new CopyOnWriteArrayList<>();
     volatile boolean readsLabels;
@@ -269,7 +271,7 @@ class LabelledSessionsTest extends PoundFixture {
     /** Whether the source has compared all since: its worker asks for the next time. */
     volatile boolean compared;
 
-    BatchUnderWay(MapTable table) {
+    InFlightBatchIntake(MapTable table) {
       this.table = table;
     }
 
@@ -304,7 +306,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   /** Keeps the last change of each key, as the node does until the log has taken it. */
-  private record WaitingIntake(MapTable table, Map<Object, Mutation> waiting) implements Intake {
+  private record CoalescingIntake(MapTable table, Map<Object, Mutation> waiting) implements Intake {
     @Override
     public boolean offer(Mutation mutation) {
       Object key =
@@ -324,7 +326,7 @@ class LabelledSessionsTest extends PoundFixture {
     public void replaced() {}
   }
 
-  private HttpSession one(String key) {
+  private HttpSession replicatedSession(String key) {
     return replicated().values().stream()
         .filter(session -> session.key().key().latin1().equals(key))
         .findAny()

@@ -53,13 +53,13 @@ class MaintenanceTest extends PoundFixture {
     PoundctlTool tool =
         new PoundctlTool(program, directory.resolve("f1.ctl"), Duration.ofSeconds(20));
     PoundEndpoint opened =
-        closing(
+        closeAfterTest(
             new PoundEndpoint(
                 config(),
                 Optional.of(cfg),
                 Optional.of(tool),
                 Optional.of(directory.resolve("kept"))));
-    live(opened);
+    awaitLive(opened);
     return opened;
   }
 
@@ -79,7 +79,7 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void whatIsDisabledInTheLeadersPoundIsDisabledInTheNext() throws Exception {
+  void standbyDisablesServicesAndBackendsDisabledOnLeader() throws Exception {
     pound();
     PoundEndpoint leader = endpoint(ACTIVE);
     assertThat(write(leader).complete()).isTrue();
@@ -89,7 +89,8 @@ class MaintenanceTest extends PoundFixture {
                 "address=\"10.1.1.2:80\" avg=\"0.0\" priority=\"5\" alive=\"yes\""
                     + " status=\"active\"")
             .replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
-    within().until(() -> leader.maintenance().filter(now -> now.length() == 2 * 13).isPresent());
+    awaitWithTimeout()
+        .until(() -> leader.maintenance().filter(now -> now.length() == 2 * 13).isPresent());
     Bytes told = leader.maintenance().orElseThrow();
     leader.close();
     assertThat(commands()).isEmpty();
@@ -107,31 +108,32 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void whatTheLeaderEnabledAgainIsEnabledInTheNext() throws Exception {
+  void standbyEnablesServiceReenabledOnLeader() throws Exception {
     pound();
     PoundEndpoint standby =
         endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
     standby.learnMaintenance(Bytes.EMPTY);
-    within().until(() -> standby.maintenance().isPresent());
+    awaitWithTimeout().until(() -> standby.maintenance().isPresent());
     write(standby);
     assertThat(commands()).containsExactly("-S 0 0");
   }
 
   @Test
-  void whoWasToldNothingLeavesAPoundAsItIs() throws Exception {
+  void leavesPoundUnchangedWithoutMaintenanceStateFromLeader() throws Exception {
     pound();
     write(endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>")));
     assertThat(commands()).isEmpty();
   }
 
   @Test
-  void aToolThatFailedWhenPoundWasWrittenDoesNotMakeItForgotten() throws Exception {
+  void keepsMaintenanceStateWhenPoundctlFailsDuringWrite() throws Exception {
     pound();
     PoundEndpoint leader = endpoint(ACTIVE);
     write(leader);
     started(leader);
     list(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
-    within().until(() -> leader.maintenance().filter(told -> told.length() == 13).isPresent());
+    awaitWithTimeout()
+        .until(() -> leader.maintenance().filter(told -> told.length() == 13).isPresent());
     Optional<Bytes> told = leader.maintenance();
     leader.close();
 
@@ -139,16 +141,16 @@ class MaintenanceTest extends PoundFixture {
     write(next);
     started(next);
     list(ACTIVE);
-    within().until(() -> commands().contains("-s 0 0"));
+    awaitWithTimeout().until(() -> commands().contains("-s 0 0"));
     assertThat(next.maintenance()).isEqualTo(told);
   }
 
   @Test
-  void aToolThatFailsIsSaidAndHoldsNoWrite() throws Exception {
+  void poundctlFailureWarnsButDoesNotBlockWrite() throws Exception {
     pound();
     PoundEndpoint standby = endpoint("no list\n");
     standby.learnMaintenance(Bytes.EMPTY);
-    within().until(() -> standby.maintenance().isPresent());
+    awaitWithTimeout().until(() -> standby.maintenance().isPresent());
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(standby).applied()).isEqualTo(1);
     assertThat(standby.sink().warnings()).extracting("code").contains("maintenance-unknown");
@@ -158,7 +160,7 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void aFollowerAsksAToolThatFailedAgain() throws Exception {
+  void followerRetriesFailedPoundctl() throws Exception {
     pound();
     PoundLink link = endpoint("no list\n").link();
     PoundctlTool tool =
@@ -176,17 +178,18 @@ class MaintenanceTest extends PoundFixture {
 
   /** It was disabled while nobody heard of it: this host served without a majority. */
   @Test
-  void whatWasDisabledByHandSinceStaysSoWhenPoundIsWrittenAgain() throws Exception {
+  void manuallyDisabledServiceStaysDisabledAfterAnotherWrite() throws Exception {
     pound();
     PoundEndpoint leader = endpoint(ACTIVE);
     leader.learnMaintenance(Bytes.EMPTY);
-    within().until(() -> leader.maintenance().isPresent());
+    awaitWithTimeout().until(() -> leader.maintenance().isPresent());
     write(leader);
     list(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
     assertThat(leader.sink().write(order(true)).get(0).notes()).isEmpty();
     write(leader);
     assertThat(commands()).isEmpty();
     started(leader);
-    within().until(() -> leader.maintenance().filter(now -> now.length() == 13).isPresent());
+    awaitWithTimeout()
+        .until(() -> leader.maintenance().filter(now -> now.length() == 13).isPresent());
   }
 }

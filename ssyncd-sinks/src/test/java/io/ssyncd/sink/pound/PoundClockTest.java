@@ -3,7 +3,7 @@ package io.ssyncd.sink.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.HostClock;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.PoundSource;
 import java.time.Duration;
@@ -40,12 +40,12 @@ class PoundClockTest extends PoundFixture {
   }
 
   /** For the daemon, and for its Pound, which reads the same clock. */
-  private void passes(long seconds) {
+  private void advanceTime(long seconds) {
     elapsedS.addAndGet(seconds);
     nowS.addAndGet(seconds);
   }
 
-  private void isSet(PoundEndpoint endpoint, long seconds) {
+  private void stepClock(PoundEndpoint endpoint, long seconds) {
     setS.addAndGet(seconds);
     nowS.addAndGet(seconds);
     // The endpoint looks each second of its own; so a test need not wait.
@@ -53,165 +53,165 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void setForward_nobodyIsLoggedOutAndWhatIsLeftAloneGoesOneLifeLater() throws Exception {
-    PoundStandIn pound = pound();
+  void forwardClockStepDoesNotExpireSessionsEarly() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();
     PoundSource source = source(endpoint);
     pound.request(0, 0, key("a"));
-    tableEquals(pound);
+    awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 0));
 
-    isSet(endpoint, HOUR_S);
+    stepClock(endpoint, HOUR_S);
     source.expire();
     assertThat(table.size()).isEqualTo(2);
 
-    passes(300 + 15 + 180);
+    advanceTime(300 + 15 + 180);
     source.expire();
     assertThat(table.size()).isEqualTo(2);
-    passes(1);
+    advanceTime(1);
     source.expire();
     assertThat(table.size()).isZero();
   }
 
   @Test
-  void setForward_whatPoundThenExpiresAtOnceStaysInTheCluster() throws Exception {
-    PoundStandIn pound = pound();
+  void sessionsExpiredByForwardClockStepStayReplicated() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
-    tableEquals(pound);
+    awaitReplicated(pound);
 
-    isSet(endpoint, HOUR_S);
-    pound.expire();
+    stepClock(endpoint, HOUR_S);
+    pound.expireSessions();
 
-    within().until(() -> source(endpoint).counters().heldMassDropped() == 2);
-    passes(60);
+    awaitWithTimeout().until(() -> source(endpoint).counters().heldMassDropped() == 2);
+    advanceTime(60);
     source(endpoint).tick();
     assertThat(table.size()).isEqualTo(2);
   }
 
   @Test
-  void setForward_aDeletionThatIsHeldIsHeldAsLongAsEver() throws Exception {
-    PoundStandIn pound = pound();
+  void forwardClockStepDoesNotShortenDeletionDelay() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
-    tableEquals(pound);
+    awaitReplicated(pound);
     pound.delete(0, 0, key("a"));
-    within().until(() -> source(endpoint).counters().held() == 1);
+    awaitWithTimeout().until(() -> source(endpoint).counters().held() == 1);
 
-    isSet(endpoint, HOUR_S);
+    stepClock(endpoint, HOUR_S);
     source(endpoint).tick();
     assertThat(table.size()).isEqualTo(2);
 
-    passes(60);
-    within().until(() -> table.size() == 1);
+    advanceTime(60);
+    awaitWithTimeout().until(() -> table.size() == 1);
   }
 
   @Test
-  void setForward_aStepTooSmallToExpireASessionDoesNotDiscardItsDeletion() throws Exception {
-    PoundStandIn pound = pound();
+  void smallForwardClockStepDoesNotDiscardDeletion() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedInACluster();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
-    tableEquals(pound);
-    passes(10);
-    isSet(endpoint, 2);
+    awaitReplicated(pound);
+    advanceTime(10);
+    stepClock(endpoint, 2);
     pound.delete(0, 0, key("a"));
-    within().until(() -> source(endpoint).counters().held() == 1);
-    passes(60);
-    tableEquals(pound);
+    awaitWithTimeout().until(() -> source(endpoint).counters().held() == 1);
+    advanceTime(60);
+    awaitReplicated(pound);
   }
 
   @Test
-  void setBack_sessionsInUseDoNotAgeForTheOthers() throws Exception {
-    PoundStandIn pound = pound();
+  void backwardClockStepDoesNotAgeActiveSessions() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();
     pound.request(0, 0, key("a"));
-    tableEquals(pound);
+    awaitReplicated(pound);
 
-    isSet(endpoint, -HOUR_S);
-    passes(100);
+    stepClock(endpoint, -HOUR_S);
+    advanceTime(100);
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("new"));
 
-    within().until(() -> table.size() == 2);
+    awaitWithTimeout().until(() -> table.size() == 2);
     long rightMs = (nowS.get() + HOUR_S) * 1000;
-    within().until(() -> lastAccessMs("a") == rightMs);
+    awaitWithTimeout().until(() -> lastAccessMs("a") == rightMs);
     assertThat(lastAccessMs("new")).isEqualTo(rightMs);
   }
 
   @Test
-  void aheadAndSetRight_whatIsUsedThenIsNewsAgain() throws Exception {
-    PoundStandIn pound = pound();
+  void replicatesUpdatesAfterFastClockIsCorrected() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();
-    isSet(endpoint, HOUR_S);
+    stepClock(endpoint, HOUR_S);
     pound.add(0, 0, key("a"), 0);
-    tableEquals(pound);
+    awaitReplicated(pound);
 
-    isSet(endpoint, -HOUR_S);
+    stepClock(endpoint, -HOUR_S);
     pound.add(0, 0, key("a"), 1);
 
-    tableEquals(pound);
+    awaitReplicated(pound);
   }
 
   @Test
-  void setForward_expiredSessionsStayInTheClusterWhileOthersAreInUse() throws Exception {
-    PoundStandIn pound = pound();
+  void sessionsExpiredByClockStepStayReplicatedWhileOthersAreActive() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();
     pound.request(0, 0, key("idle"));
-    tableEquals(pound);
+    awaitReplicated(pound);
 
-    isSet(endpoint, HOUR_S);
+    stepClock(endpoint, HOUR_S);
     pound.request(0, 0, key("busy"));
-    pound.expire();
+    pound.expireSessions();
 
-    within().until(() -> source(endpoint).counters().heldMassDropped() == 1);
-    passes(60);
+    awaitWithTimeout().until(() -> source(endpoint).counters().heldMassDropped() == 1);
+    advanceTime(60);
     source(endpoint).tick();
     assertThat(table.size()).isEqualTo(2);
   }
 
   @Test
-  void setForward_theServingPoundIsRewrittenBeforeItsSweep() throws Exception {
-    PoundStandIn pound = pound();
+  void forwardClockStepRewritesLeadersPoundBeforeItExpiresSessions() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedInACluster();
     pound.request(0, 0, key("a"));
-    tableEquals(pound);
+    awaitReplicated(pound);
     write(endpoint);
     long usedMs = lastAccessMs("a");
 
-    isSet(endpoint, HOUR_S);
-    within().until(() -> intake.replacements.get() == 1);
+    stepClock(endpoint, HOUR_S);
+    awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     assertThat(endpoint.sink().isUnwritten()).isTrue();
     assertThat(write(endpoint).applied()).isEqualTo(1);
     assertThat(endpoint.sink().isUnwritten()).isFalse();
-    pound.expire();
-    assertThat(held(pound)).containsOnlyKeys(httpKey(0, 0, "a"));
+    pound.expireSessions();
+    assertThat(sessionsIn(pound)).containsOnlyKeys(httpKey(0, 0, "a"));
 
     started(endpoint);
     pound.request(0, 0, key("new"));
-    within().until(() -> table.size() == 2);
+    awaitWithTimeout().until(() -> table.size() == 2);
     assertThat(lastAccessMs("a")).isEqualTo(usedMs);
     assertThat(lastAccessMs("new")).as("in cluster time").isEqualTo(usedMs);
   }
 
   @Test
-  void setForward_whatAStandbyHasExpiredIsPutBack() throws Exception {
-    PoundStandIn pound = pound();
+  void standbyRestoresSessionsExpiredByForwardClockStep() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedInACluster();
     endpoint.source().stop();
     commit(endpoint, session(0, 0, 1, "a", 10));
     write(endpoint);
 
-    isSet(endpoint, HOUR_S);
-    pound.expire();
-    assertThat(held(pound)).isEmpty();
+    stepClock(endpoint, HOUR_S);
+    pound.expireSessions();
+    assertThat(sessionsIn(pound)).isEmpty();
     assertThat(endpoint.sink().emptied()).isNotEmpty();
-    var unused = endpoint.sink().write(ROUTINE.apply(table));
+    var unused = endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table));
 
-    pound.expire();
-    assertThat(held(pound).values()).containsExactly(session(0, 0, 1, "a", 10));
+    pound.expireSessions();
+    assertThat(sessionsIn(pound).values()).containsExactly(session(0, 0, 1, "a", 10));
   }
 
   @Test
@@ -220,22 +220,22 @@ class PoundClockTest extends PoundFixture {
     PoundEndpoint endpoint = startedInACluster();
     write(endpoint);
 
-    isSet(endpoint, 15);
+    stepClock(endpoint, 15);
     assertThat(endpoint.sink().isUnwritten()).isFalse();
-    isSet(endpoint, 2);
+    stepClock(endpoint, 2);
     assertThat(endpoint.sink().isUnwritten()).isTrue();
   }
 
   @Test
-  void setBack_aDumpDoesNotMoveEarlierSessionsIntoTheFuture() throws Exception {
-    PoundStandIn pound = pound();
+  void dumpAfterBackwardClockStepDoesNotMoveSessionsIntoTheFuture() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = startedInACluster();
     pound.request(0, 0, key("a"));
-    tableEquals(pound);
+    awaitReplicated(pound);
     long usedMs = lastAccessMs("a");
 
-    passes(100);
-    isSet(endpoint, -HOUR_S);
+    advanceTime(100);
+    stepClock(endpoint, -HOUR_S);
     var dump = endpoint.link().connection().dump(true);
 
     assertThat(endpoint.link().mirror().get(httpKey(0, 0, "a"), dump))
@@ -245,14 +245,14 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void aFutureTimestampFromBeforeTheDaemonStartedIsReplicatedAsThePresent() throws Exception {
-    PoundStandIn pound = pound();
+    PoundSimulator pound = pound();
     nowS.addAndGet(HOUR_S);
     pound.add(0, 0, key("a"), 0);
     nowS.addAndGet(-HOUR_S);
 
     startedWithItsClock();
 
-    within().until(() -> table.size() == 1);
+    awaitWithTimeout().until(() -> table.size() == 1);
     assertThat(lastAccessMs("a")).isEqualTo(nowS.get() * 1000);
   }
 

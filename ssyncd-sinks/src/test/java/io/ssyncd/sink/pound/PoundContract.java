@@ -15,7 +15,7 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Farm.Backend;
 import io.ssyncd.pound.standin.Farm.Service;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -72,7 +72,7 @@ abstract class PoundContract {
   private static Service service(String name) {
     return new Service(
         name,
-        SessionType.HEADER,
+        SimulatorSessionType.HEADER,
         "X-User",
         TTL,
         List.of(Backend.of("127.0.0.1", 0), Backend.of("127.0.0.1", 0)));
@@ -155,14 +155,14 @@ abstract class PoundContract {
         .get(0);
   }
 
-  private static Map<Object, Object> mirrored(PoundEndpoint endpoint) {
+  private static Map<Object, Object> mirroredSessions(PoundEndpoint endpoint) {
     Map<Object, Object> all = new HashMap<>();
     endpoint.link().mirror().sessions().forEach(s -> all.put(s.key(), s));
     return all;
   }
 
   @Test
-  void whatIsThereAndWhatHappensReachesTheTable() throws Exception {
+  void replicatesExistingSessionsAndLaterEvents() throws Exception {
     pound.add(0, 0, key("before"), 1);
     started();
     within().until(() -> table.size() == 1);
@@ -183,15 +183,15 @@ abstract class PoundContract {
     assertThat(report.applied()).isEqualTo(10_000);
     assertThat(report.complete()).isTrue();
     assertThat(report.notes()).as("such as that the tool failed").isEmpty();
-    assertThat(mirrored(endpoint)).isEqualTo(table.asMap());
+    assertThat(mirroredSessions(endpoint)).isEqualTo(table.asMap());
     endpoint.close();
     PoundEndpoint next = endpoint();
-    assertThat(mirrored(next)).isEqualTo(table.asMap());
-    assertThat(pound.alive()).isTrue();
+    assertThat(mirroredSessions(next)).isEqualTo(table.asMap());
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void aPoundThatTookThePlaceOfTheWrittenOneIsKnownAsUnwrittenWhoeverLeads() throws Exception {
+  void followerMarksRestartedPoundAsUnwritten() throws Exception {
     PoundEndpoint endpoint = endpoint();
     fill(10);
     assertThat(endpoint.sink().isUnwritten()).as("before the first write").isTrue();
@@ -205,7 +205,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void whatPoundHasReadIsKnownStillWhenTheDaemonIsStartedAgain() throws Exception {
+  void remembersPoundsRunningConfigurationAcrossDaemonRestart() throws Exception {
     Optional<Path> kept = Optional.of(directory.resolve("kept"));
     PoundEndpoint before = open(kept);
     within().until(() -> before.link().status().live());
@@ -233,26 +233,28 @@ abstract class PoundContract {
   }
 
   @Test
-  void whatAnOperatorDisabledIsDisabledInTheNextPoundToo() throws Exception {
+  void disablesServicesAndBackendsAgainAfterPoundRestart() throws Exception {
     assumeThat(tool(pound)).as("Pound's own tool").isPresent();
     PoundEndpoint endpoint = endpoint();
     write(endpoint);
     endpoint.source().start(intake);
-    ask("-b", "0", "0", "1");
-    ask("-s", "0", "1");
+    runPoundctl("-b", "0", "0", "1");
+    runPoundctl("-s", "0", "1");
     within().until(() -> endpoint.maintenance().filter(now -> now.length() > 13).isPresent());
     pound.restart();
     within().until(endpoint.sink()::isUnwritten);
     within().until(() -> endpoint.link().status().live());
-    assertThat(ask("-X", "-C")).as("a new worker knows nothing of it").doesNotContain("DISABLED");
+    assertThat(runPoundctl("-X", "-C"))
+        .as("a new worker knows nothing of it")
+        .doesNotContain("DISABLED");
     write(endpoint);
-    assertThat(ask("-X", "-C").lines().filter(line -> line.contains("DISABLED")))
+    assertThat(runPoundctl("-X", "-C").lines().filter(line -> line.contains("DISABLED")))
         .hasSize(2)
         .anyMatch(line -> line.startsWith("<backend index=\"1\""))
         .anyMatch(line -> line.startsWith("<service index=\"1\" name=\"b\""));
   }
 
-  private String ask(String... command) throws IOException {
+  private String runPoundctl(String... command) throws IOException {
     PoundctlTool tool = tool(pound).orElseThrow();
     List<String> line =
         new ArrayList<>(List.of(tool.program().toString(), "-c", tool.socket().toString()));
@@ -262,7 +264,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void aRestartedPoundIsWrittenBackAndEmptiesNothing() throws Exception {
+  void restoresRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
     PoundEndpoint endpoint = endpoint();
     fill(1_000);
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
@@ -280,7 +282,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void trafficIsWhatClientsDoNotWhatIsWrittenOrAskedFor() throws Exception {
+  void countsOnlyClientRequestsAsTraffic() throws Exception {
     pound.add(0, 0, key("before"), 1);
     PoundEndpoint endpoint = endpoint();
     fill(200);
@@ -296,7 +298,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void nothingThatKillsPoundIsSent() throws Exception {
+  void refusesSessionsThatWouldCrashPound() throws Exception {
     PoundEndpoint endpoint = endpoint();
     fill(10);
     long now = System.currentTimeMillis();
@@ -308,11 +310,11 @@ abstract class PoundContract {
     ScopeReport report = write(endpoint);
     assertThat(report.applied()).isEqualTo(10);
     assertThat(report.refused()).isEqualTo(4);
-    assertThat(pound.alive()).isTrue();
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void aPoundThatAnAbruptCloseMadeDeafIsRecognised() throws Exception {
+  void detectsPoundThatSendsNoEventsAfterAbruptClose() throws Exception {
     PoundEndpoint endpoint = endpoint();
     fill(10_000);
     assertThat(write(endpoint).applied()).isEqualTo(10_000);
@@ -390,7 +392,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void afterManyCleanClosesTheNextConnectionIsStillTold() throws Exception {
+  void stillReceivesEventsAfterManyCleanReconnects() throws Exception {
     for (int round = 0; round < 10; round++) {
       pound.add(0, 0, key("round" + round), 0);
       endpoint().close();

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
@@ -30,13 +30,13 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void opensFarmsWithTheirOwnFileOrThatOfThePattern() {
+  void usesPerFarmConfigFileOrFallsBackToPathPattern() {
     assertThat(endpoints().kind()).isEqualTo(Kind.HTTP);
     try (Endpoint named = endpoints().open(Feed.farm("named"));
         Endpoint other = endpoints().open(Feed.farm("f2"))) {
       assertThat(named.sink().feed()).isEqualTo(Feed.farm("named"));
       assertThat(other.source().feed()).isEqualTo(Feed.farm("f2"));
-      PoundFixture.within()
+      PoundFixture.awaitWithTimeout()
           .untilAsserted(
               () ->
                   assertThat(named.sink().warnings())
@@ -44,7 +44,7 @@ class PoundEndpointsTest {
                       .extracting("text")
                       .asString()
                       .contains("other.cfg"));
-      PoundFixture.within()
+      PoundFixture.awaitWithTimeout()
           .untilAsserted(
               () ->
                   assertThat(other.sink().warnings())
@@ -56,7 +56,7 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void keysOfBasicServicesAreSecretsAndWhatLooksLikeThemOrNobodyKnows() throws Exception {
+  void treatsBasicAuthAndUnknownServiceKeysAsSecret() throws Exception {
     Farm.Backend backend = Farm.Backend.of("10.1.1.1", 80);
     Farm farm =
         new Farm(
@@ -66,12 +66,14 @@ class PoundEndpointsTest {
                     "127.0.0.1",
                     80,
                     List.of(
-                        new Farm.Service("c", SessionType.COOKIE, "SID", 300, List.of(backend)),
-                        new Farm.Service("b", SessionType.BASIC, "", 300, List.of(backend))))));
+                        new Farm.Service(
+                            "c", SimulatorSessionType.COOKIE, "SID", 300, List.of(backend)),
+                        new Farm.Service(
+                            "b", SimulatorSessionType.BASIC, "", 300, List.of(backend))))));
     Files.writeString(directory.resolve("other.cfg"), PoundCfgWriter.write(farm));
     try (Endpoint named = endpoints().open(Feed.farm("named"));
         Endpoint unknown = endpoints().open(Feed.farm("f2"))) {
-      PoundFixture.within().until(() -> !named.isSecret(key("named", 0)));
+      PoundFixture.awaitWithTimeout().until(() -> !named.isSecret(key("named", 0)));
       assertThat(named.isSecret(key("named", 0, "dXNlcjpwYXNz"))).as("user:pass").isTrue();
       assertThat(named.isSecret(key("named", 1))).isTrue();
       assertThat(named.isSecret(key("named", 2))).isTrue();
@@ -88,7 +90,7 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void theKernelsTablesAreNoFarm() {
+  void rejectsRecentFeed() {
     assertThatThrownBy(() -> endpoints().open(Feed.RECENT))
         .isInstanceOf(IllegalArgumentException.class);
   }

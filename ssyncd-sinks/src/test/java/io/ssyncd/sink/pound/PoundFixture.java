@@ -8,7 +8,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.pound.standin.Session;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
@@ -77,17 +77,17 @@ abstract class PoundFixture {
     Files.setLastModifiedTime(cfg, FileTime.from(start.minusSeconds(60)));
   }
 
-  <T extends AutoCloseable> T closing(T closeable) {
+  <T extends AutoCloseable> T closeAfterTest(T closeable) {
     opened.push(closeable);
     return closeable;
   }
 
-  PoundStandIn pound() throws Exception {
-    return closing(
-        PoundStandIn.start(
+  PoundSimulator pound() throws Exception {
+    return closeAfterTest(
+        PoundSimulator.start(
             Farm.ofSpec(FARM, SPEC),
             directory,
-            new PoundStandIn.Options(Duration.ZERO, nowS::get, 1)));
+            new PoundSimulator.Options(Duration.ZERO, nowS::get, 1)));
   }
 
   PoundLinkConfig config() {
@@ -102,15 +102,15 @@ abstract class PoundFixture {
   }
 
   PoundEndpoint endpoint(PoundLinkConfig config) {
-    return closing(new PoundEndpoint(config, Optional.of(cfg)));
+    return closeAfterTest(new PoundEndpoint(config, Optional.of(cfg)));
   }
 
-  static ConditionFactory within() {
+  static ConditionFactory awaitWithTimeout() {
     return await().atMost(Duration.ofSeconds(20)).pollInterval(Duration.ofMillis(5));
   }
 
-  void live(PoundEndpoint endpoint) {
-    within().until(() -> endpoint.link().status().live());
+  void awaitLive(PoundEndpoint endpoint) {
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
   }
 
   /** A started source, past its first comparison. */
@@ -119,9 +119,9 @@ abstract class PoundFixture {
   }
 
   PoundEndpoint started(PoundEndpoint endpoint) {
-    live(endpoint);
+    awaitLive(endpoint);
     endpoint.source().start(intake);
-    within().until(((io.ssyncd.source.pound.PoundSource) endpoint.source())::reporting);
+    awaitWithTimeout().until(((io.ssyncd.source.pound.PoundSource) endpoint.source())::reporting);
     return endpoint;
   }
 
@@ -151,7 +151,7 @@ abstract class PoundFixture {
   }
 
   /** What a Pound holds, canaries left out. */
-  static Map<HttpKey, HttpSession> held(PoundStandIn pound) {
+  static Map<HttpKey, HttpSession> sessionsIn(PoundSimulator pound) {
     Map<HttpKey, HttpSession> all = new HashMap<>();
     for (Session there : pound.sessions()) {
       if (!there.keyText().startsWith("\u0001ssyncd-canary-")) {
@@ -162,8 +162,8 @@ abstract class PoundFixture {
     return all;
   }
 
-  void tableEquals(PoundStandIn pound) {
-    within().untilAsserted(() -> assertThat(table.asMap()).isEqualTo(held(pound)));
+  void awaitReplicated(PoundSimulator pound) {
+    awaitWithTimeout().untilAsserted(() -> assertThat(table.asMap()).isEqualTo(sessionsIn(pound)));
   }
 
   ScopeReport write(PoundEndpoint endpoint) throws Exception {
@@ -176,13 +176,13 @@ abstract class PoundFixture {
     return new WriteOrder(table, Set.of(), dryRun, false, WriteOrder.Fence.NONE);
   }
 
-  void manyIntoTheTable() {
+  void replicateManySessions() {
     for (int i = 0; i < MANY; i++) {
       table.put(session(i % 2, 0, i % 2, "k" + i, i % 50));
     }
   }
 
-  static final Function<MapTable, WriteOrder> ROUTINE =
+  static final Function<MapTable, WriteOrder> STANDBY_SYNC_WRITE =
       table -> new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
 
   /** As an entry of the log does. */

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Farm.Backend;
 import io.ssyncd.pound.standin.Farm.Service;
-import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.sink.MergingCluster;
@@ -39,14 +39,16 @@ class PoundMergeTest {
   private final Map<String, PoundEndpoint> endpoints = new ConcurrentHashMap<>();
   private MergingCluster cluster;
 
-  private void start(boolean keptCurrent, Adopt adopt) throws Exception {
+  private void start(boolean standbySync, Adopt adopt) throws Exception {
     List<Backend> backends = List.of(Backend.of("127.0.0.1", 0), Backend.of("127.0.0.2", 0));
-    Service service = new Service("s", SessionType.HEADER, "X-User", 300, backends);
+    Service service = new Service("s", SimulatorSessionType.HEADER, "X-User", 300, backends);
     Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
     for (String name : MergingCluster.MEMBERS) {
       Path where = directory.resolve("p" + name);
-      boolean real = RealPound.unavailable().isEmpty();
-      pounds.put(name, real ? PoundProcess.real(where, farm) : PoundProcess.standIn(where, farm));
+      boolean real = RealPound.unavailableReason().isEmpty();
+      pounds.put(
+          name,
+          real ? PoundProcess.startReal(where, farm) : PoundProcess.startSimulator(where, farm));
       // Sessions are labelled with their ports, so the next Pound differs only in its address.
       Farm.Listener listener = pounds.get(name).farm().listeners().get(0);
       String address = "127.0.0." + (pounds.size() + 1);
@@ -54,7 +56,7 @@ class PoundMergeTest {
           new Farm("f1", List.of(new Farm.Listener(address, listener.port(), listener.services())));
     }
     cluster =
-        new MergingCluster(directory, Feed.farm("f1"), keptCurrent, name -> open(name, adopt));
+        new MergingCluster(directory, Feed.farm("f1"), standbySync, name -> open(name, adopt));
     for (String name : MergingCluster.MEMBERS) {
       until(
           "a link",
@@ -118,7 +120,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void theNextLeadersPoundGetsTheOldLeadersClientsBeforeTheVipMoves() throws Exception {
+  void newLeaderReceivesOldLeadersSessionsBeforeVipMoves() throws Exception {
     start(true, Adopt.NEWER);
     clients("a", "before-", 50);
     FutureTask<Void> traffic =
@@ -136,13 +138,13 @@ class PoundMergeTest {
     served.keySet().removeIf(key -> !key.matches("(before|during|after)-.*"));
     assertThat(served).hasSize(400);
     until("b's Pound has all", () -> inPound("b").entrySet().containsAll(served.entrySet()));
-    assertThat(cluster.forwarded("a")).isPositive();
+    assertThat(cluster.forwardedRecordCount("a")).isPositive();
   }
 
   @Test
   void aServingLeaderLosesNoneOfItsOwnSessionsToTheMerge() throws Exception {
     start(true, Adopt.NEWER);
-    cluster.vipOn("a", "b");
+    cluster.assignVipTo("a", "b");
     FutureTask<Void> traffic =
         new FutureTask<>(
             () -> {
@@ -160,12 +162,12 @@ class PoundMergeTest {
   }
 
   @Test
-  void aClientThatWasRebalancedForLackOfItsSessionKeepsItsBackend() throws Exception {
+  void keepsReplicatedBackendWhenFollowerWithoutSessionRebalancesClient() throws Exception {
     start(false, Adopt.NEWER);
     add("a", "established", 0);
     until("it is replicated", () -> inTable("c").containsKey("established"));
     awaitNextSecond();
-    cluster.vipOn("c");
+    cluster.assignVipTo("c");
     add("c", "established", 1);
     add("c", "new", 1);
 
@@ -175,12 +177,12 @@ class PoundMergeTest {
   }
 
   @Test
-  void aNewerBackendWinsWhereTheFollowerHadTheSession() throws Exception {
+  void newerBackendWinsWhenFollowerAlreadyHadTheSession() throws Exception {
     start(true, Adopt.NEWER);
     add("a", "moved", 0);
     until("c has it", () -> inPound("c").containsKey("moved"));
     awaitNextSecond();
-    cluster.vipOn("c");
+    cluster.assignVipTo("c");
     add("c", "moved", 1);
 
     until("the leader's Pound has the new backend", () -> inPound("a").get("moved") == 1);
@@ -188,9 +190,9 @@ class PoundMergeTest {
   }
 
   @Test
-  void aFollowerNeitherDeletesNorResurrects() throws Exception {
+  void mergeFromFollowerNeitherDeletesNorResurrectsSessions() throws Exception {
     start(true, Adopt.NEWER);
-    cluster.vipOn("a", "b");
+    cluster.assignVipTo("a", "b");
     add("a", "deleted-on-leader", 0);
     add("a", "deleted-on-follower", 0);
     add("a", "stays", 0);
@@ -208,9 +210,9 @@ class PoundMergeTest {
   }
 
   @Test
-  void withAdoptNeverAFollowersSessionsStayOut() throws Exception {
+  void adoptNeverIgnoresFollowerSessions() throws Exception {
     start(true, Adopt.NEVER);
-    cluster.vipOn("a", "b");
+    cluster.assignVipTo("a", "b");
     add("b", "follower", 0);
     until("b has seen it", () -> endpoints.get("b").source().traffic() > 0);
     add("a", "leader", 0);

@@ -20,53 +20,53 @@ import org.junit.jupiter.api.Test;
 
 /** Where a Pound's identity matters: stand-ins that are processes. */
 class PoundProcessTest extends PoundFixture {
-  private StandInProcess process(String... prefix) throws Exception {
-    return closing(new StandInProcess(directory, cfg, nowS.get(), prefix));
+  private SimulatedPoundProcess process(String... prefix) throws Exception {
+    return closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get(), prefix));
   }
 
   @Test
-  void defects2And11_aRestartedPoundIsWrittenBackAndEmptiesNothing() throws Exception {
-    StandInProcess first = process();
+  void restoresRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
+    SimulatedPoundProcess first = process();
     first.command("traffic 500 k");
     PoundEndpoint endpoint = started();
-    within().until(() -> table.asMap().equals(first.held()));
+    awaitWithTimeout().until(() -> table.asMap().equals(first.sessions()));
     first.kill();
-    StandInProcess second = process();
+    SimulatedPoundProcess second = process();
     assertThat(second.pid()).isNotEqualTo(first.pid());
-    within().until(() -> intake.replacements.get() == 1);
+    awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     // What the node does when it hears that:
     endpoint.source().stop();
-    within().until(() -> endpoint.link().status().live());
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     ScopeReport report = write(endpoint);
     endpoint.source().start(intake);
     assertThat(report.applied()).isEqualTo(500);
-    assertThat(second.held()).isEqualTo(table.asMap());
+    assertThat(second.sessions()).isEqualTo(table.asMap());
     second.command("request 0/0 after");
-    within().until(() -> table.size() == 501);
+    awaitWithTimeout().until(() -> table.size() == 501);
     assertThat(intake.deletes).hasValue(0);
     assertThat(intake.replacements).hasValue(1);
   }
 
   @Test
-  void whenPoundWasRestartedBetweenWriteAndStart_itIsWrittenAgain() throws Exception {
-    StandInProcess first = process();
+  void rewritesPoundRestartedBetweenWriteAndIngestStart() throws Exception {
+    SimulatedPoundProcess first = process();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     table.put(session(0, 0, 0, "a", 1));
     write(endpoint);
     first.kill();
     process();
-    within().until(() -> endpoint.link().status().connections() == 2);
+    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     endpoint.source().start(intake);
-    within().until(() -> intake.replacements.get() == 1);
+    awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     assertThat(table.size()).isEqualTo(1);
   }
 
   @Test
-  void whenPoundDiesInAWrite_theWriteFailsAndTheNextOneSucceeds() throws Exception {
-    StandInProcess first = process();
+  void writeFailsWhenPoundDiesAndRetrySucceeds() throws Exception {
+    SimulatedPoundProcess first = process();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     for (int i = 0; i < 2_000; i++) {
       table.put(session(0, 0, i % 2, "k" + i, 1));
     }
@@ -83,10 +83,10 @@ class PoundProcessTest extends PoundFixture {
     killer.start();
     assertThatThrownBy(() -> write(endpoint)).isInstanceOf(IOException.class);
     killer.join();
-    StandInProcess second = process();
-    within().until(() -> endpoint.link().status().live());
+    SimulatedPoundProcess second = process();
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(2_000);
-    assertThat(second.held()).isEqualTo(table.asMap());
+    assertThat(second.sessions()).isEqualTo(table.asMap());
   }
 
   @Test
@@ -96,9 +96,9 @@ class PoundProcessTest extends PoundFixture {
     String[] nobody = {"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"};
     assumeThat(canReadClasses(nobody)).as("nobody may read this checkout").isTrue();
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
-    StandInProcess squatter = process(nobody);
+    SimulatedPoundProcess squatter = process(nobody);
     PoundEndpoint endpoint = endpoint();
-    within()
+    awaitWithTimeout()
         .untilAsserted(
             () ->
                 assertThat(endpoint.source().status().warnings())
@@ -107,11 +107,11 @@ class PoundProcessTest extends PoundFixture {
     assertThat(squatter.command("stats")).contains("dumps=0").contains("writes=0");
     endpoint.close();
     PoundEndpoint configured = endpoint(config().withUser(Optional.of("nobody")));
-    within().until(() -> configured.link().status().connected());
+    awaitWithTimeout().until(() -> configured.link().status().connected());
     configured.close();
     Files.writeString(cfg, "User \"nobody\"\n" + Files.readString(cfg));
     PoundEndpoint byItsFile = endpoint();
-    within().until(() -> byItsFile.link().status().connected());
+    awaitWithTimeout().until(() -> byItsFile.link().status().connected());
   }
 
   /** A checkout in root's home is nobody's to read, and its classes are what the squatter runs. */
@@ -122,33 +122,35 @@ class PoundProcessTest extends PoundFixture {
   }
 
   @Test
-  void afterACleanCloseTheNextConnectionIsToldEverything() throws Exception {
-    StandInProcess pound = process();
+  void receivesEventsAfterCleanReconnect() throws Exception {
+    SimulatedPoundProcess pound = process();
     for (int round = 1; round <= 5; round++) {
       pound.command("rate 2000 1 r" + round + "-");
       PoundEndpoint endpoint = new PoundEndpoint(config(), Optional.of(cfg));
-      live(endpoint);
+      awaitLive(endpoint);
       endpoint.close();
       pound.command("wait");
       assertThat(pound.command("stats")).as("round " + round).contains("deaf=false");
     }
     PoundEndpoint last = started();
     pound.command("request 0/0 heard");
-    within().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
     assertThat(last.link().status().live()).isTrue();
   }
 
   @Test
-  void aPoundThatStartedWhileItsFileWasGoneIsNotWritten() throws Exception {
-    StandInProcess one = closing(new StandInProcess(directory, cfg, nowS.get()));
+  void doesNotWriteToPoundStartedWhileConfigFileWasMissing() throws Exception {
+    SimulatedPoundProcess one =
+        closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get()));
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     Path other = directory.resolve("other.cfg");
     Files.writeString(other, PoundCfgWriter.write(Farm.ofSpec(FARM, "2x300")));
     Files.delete(cfg);
     one.kill();
-    StandInProcess two = closing(new StandInProcess(directory, other, nowS.get()));
-    within().until(() -> endpoint.link().status().connections() == 2);
+    SimulatedPoundProcess two =
+        closeAfterTest(new SimulatedPoundProcess(directory, other, nowS.get()));
+    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(endpoint).reasons()).isEqualTo(Map.of(Reason.NO_CONFIGURATION, 1L));
     assertThat(two.alive()).isTrue();

@@ -9,7 +9,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -28,16 +28,16 @@ import org.junit.jupiter.api.Test;
 
 class PoundSinkTest extends PoundFixture {
   @Test
-  void tenThousandSessionsArriveByteForByteAndAllAreReported() throws Exception {
-    PoundStandIn pound = pound();
+  void writesTenThousandSessionsExactlyAndReportsAll() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     ScopeReport report = write(endpoint);
     assertThat(report.applied()).isEqualTo(MANY);
     assertThat(report.complete()).isTrue();
     assertThat(report.extra()).isZero();
-    assertThat(held(pound)).isEqualTo(table.asMap());
+    assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
     ScopeReport again = write(endpoint);
     assertThat(again.unchanged()).isEqualTo(MANY);
     assertThat(again.applied()).isZero();
@@ -45,10 +45,10 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void aRoutineWriteTakesOneDumpAndNoneIfThereIsNothingToWrite() throws Exception {
-    PoundStandIn pound = pound();
+  void standbySyncRequestsOneDumpPerWriteAndNoneWhenIdle() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     long before = pound.stats().dumps();
     WriteOrder routine = new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
     for (int i = 1; i <= 5; i++) {
@@ -58,66 +58,69 @@ class PoundSinkTest extends PoundFixture {
     }
     assertThat(endpoint.sink().write(routine).get(0).unchanged()).isEqualTo(5);
     assertThat(pound.stats().dumps()).isEqualTo(before + 5);
-    assertThat(held(pound)).isEqualTo(table.asMap());
+    assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
   }
 
   /** A dump costs as much as the table is long: beside a few sessions that would be the most. */
   @Test
-  void aFewSessionsBesideManyTakeNoDumpAndNoLookAtAll() throws Exception {
-    PoundStandIn pound = pound();
+  void smallStandbySyncIntoLargeTableRequestsNoDump() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
-    endpoint.sink().write(ROUTINE.apply(table)); // all was looked at for the operator
+    endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)); // all was looked at for the operator
     long dumps = pound.stats().dumps();
     for (int i = 0; i < 5; i++) {
       commit(endpoint, session(0, 0, 0, "new" + i, 1));
-      ScopeReport report = endpoint.sink().write(ROUTINE.apply(table)).get(0);
+      ScopeReport report = endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0);
       assertThat(report.applied()).isEqualTo(1);
       assertThat(report.unchanged()).isEqualTo(MANY + i);
     }
     assertThat(pound.stats().dumps()).isEqualTo(dumps);
-    assertThat(held(pound)).isEqualTo(table.asMap());
+    assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
 
     pound.delete(0, 0, key("new1"));
-    within().until(() -> endpoint.source().status().events() > 0 && held(pound).size() == MANY + 4);
+    awaitWithTimeout()
+        .until(
+            () -> endpoint.source().status().events() > 0 && sessionsIn(pound).size() == MANY + 4);
     commit(endpoint, session(0, 0, 0, "last", 1));
-    within()
+    awaitWithTimeout()
         .until(
             () -> {
-              var unused = endpoint.sink().write(ROUTINE.apply(table));
-              return held(pound).equals(table.asMap());
+              var unused = endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table));
+              return sessionsIn(pound).equals(table.asMap());
             });
   }
 
   @Test
-  void aStandbysPoundThatLostManySessionsCountsAsEmptiedUntilItIsWritten() throws Exception {
-    PoundStandIn pound = pound();
+  void standbyPoundThatLostManySessionsCountsAsEmptiedUntilRewritten() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     int count = 2_000;
     for (int i = 0; i < count; i++) {
       commit(endpoint, session(0, 0, 0, "k" + i, 1));
     }
-    endpoint.sink().write(ROUTINE.apply(table));
+    endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table));
     assertThat(endpoint.sink().emptied()).isEmpty();
 
     for (int i = 0; i < count; i++) {
       pound.delete(0, 0, key("k" + i));
     }
-    within().until(() -> !endpoint.sink().emptied().isEmpty());
+    awaitWithTimeout().until(() -> !endpoint.sink().emptied().isEmpty());
 
-    assertThat(endpoint.sink().write(ROUTINE.apply(table)).get(0).applied()).isEqualTo(count);
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
+        .isEqualTo(count);
     assertThat(endpoint.sink().emptied()).isEmpty();
   }
 
   @Test
-  void aPromotionWritesWhatChangedAndIsReadBackAfterwards() throws Exception {
-    PoundStandIn pound = pound();
+  void promotionWritesOnlyChangesAndVerifiesAfterwards() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
     pound.request(0, 0, key("its-client"));
     commit(endpoint, session(0, 0, 1, "new", 0));
@@ -125,48 +128,48 @@ class PoundSinkTest extends PoundFixture {
     WriteOrder promotion = WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE);
     ScopeReport report = endpoint.sink().write(promotion).get(0);
     assertThat(report.applied()).isEqualTo(1);
-    assertThat(held(pound)).containsKey(httpKey(0, 0, "new"));
+    assertThat(sessionsIn(pound)).containsKey(httpKey(0, 0, "new"));
     endpoint.source().start(intake);
-    within().until(() -> table.get(httpKey(0, 0, "its-client")) != null);
-    within().until(() -> pound.stats().dumps() == dumps + 1);
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "its-client")) != null);
+    awaitWithTimeout().until(() -> pound.stats().dumps() == dumps + 1);
     assertThat(endpoint.sink().warnings()).isEmpty();
   }
 
   /** Of busy sessions only the time moves, and each would cost Pound as much as a new one. */
   @Test
-  void manyThatOnlyMovedALittleWaitAndThoseThatMovedMuchDoNot() throws Exception {
-    PoundStandIn pound = pound();
+  void standbySyncDefersSmallTimestampChangesButWritesLargeOnes() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
     nowS.addAndGet(40); // half of the sessions live for 300, and half for 60
-    manyIntoTheTable();
+    replicateManySessions();
     endpoint.sink().changed(List.of());
-    assertThat(endpoint.sink().write(ROUTINE.apply(table)).get(0).applied())
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
         .isEqualTo(MANY / 2 + 100);
     nowS.addAndGet(40);
-    manyIntoTheTable();
+    replicateManySessions();
     endpoint.sink().changed(List.of());
-    assertThat(endpoint.sink().write(ROUTINE.apply(table)).get(0).applied())
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
         .isGreaterThan(MANY - 1000);
-    assertThat(held(pound)).hasSize(MANY);
+    assertThat(sessionsIn(pound)).hasSize(MANY);
   }
 
   /**
    * Nobody knows what a client did while a Pound was sent sessions, until it is asked for a dump.
    */
   @Test
-  void aRoutineWriteAfterOneThatWasBrokenOffDoesNotTakeSilenceForQuiet() throws Exception {
-    PoundStandIn pound = pound();
+  void standbySyncAfterInterruptedWriteKeepsNewerLocalSessions() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
     WriteOrder brokenOff =
         new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 3, true);
     assertThatThrownBy(() -> endpoint.sink().write(brokenOff)).hasMessageContaining("were sent");
-    within().until(() -> !held(pound).isEmpty());
+    awaitWithTimeout().until(() -> !sessionsIn(pound).isEmpty());
     pound.add(0, 0, key("used-since"), 1);
     table.put(session(0, 0, 0, "used-since", 7));
 
@@ -178,21 +181,21 @@ class PoundSinkTest extends PoundFixture {
 
     assertThat(report.applied() + report.unchanged()).isEqualTo(MANY + 1);
     assertThat(report.unchanged()).as("those that had gone in, and the used one").isPositive();
-    assertThat(held(pound).get(httpKey(0, 0, "used-since")).backend()).isEqualTo(1);
+    assertThat(sessionsIn(pound).get(httpKey(0, 0, "used-since")).backend()).isEqualTo(1);
   }
 
   @Test
-  void whatWasUsedLastIsWrittenFirst() throws Exception {
-    PoundStandIn pound = pound();
+  void writesMostRecentlyUsedSessionsFirst() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
     WriteOrder brokenOff =
         new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 4);
     assertThatThrownBy(() -> endpoint.sink().write(brokenOff)).hasMessageContaining("were sent");
-    within().until(() -> pound.stats().writes() > 1000);
-    Set<HttpKey> held = held(pound).keySet();
+    awaitWithTimeout().until(() -> pound.stats().writes() > 1000);
+    Set<HttpKey> held = sessionsIn(pound).keySet();
     assertThat(held).hasSizeLessThan(MANY);
     Map<SessionKey, SessionRecord> all = table.asMap();
     long oldestHeld = held.stream().mapToLong(key -> all.get(key).usedMs()).min().orElseThrow();
@@ -202,10 +205,10 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void keysOfAnyBytesAndOfTheGreatestLengthArrive() throws Exception {
-    PoundStandIn pound = pound();
+  void writesBinaryKeysUpToMaximumLength() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     byte[] all = new byte[254];
     for (int i = 0; i < all.length; i++) {
       all[i] = (byte) (i + 1);
@@ -215,18 +218,18 @@ class PoundSinkTest extends PoundFixture {
       table.put(new HttpSession(key, 0, Bytes.utf8("10.1.1.1"), nowS.get() * 1000));
     }
     assertThat(write(endpoint).applied()).isEqualTo(9);
-    assertThat(held(pound)).isEqualTo(table.asMap());
+    assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
   }
 
   @Test
-  void onlyWhatIsMissingOrOlderIsWrittenAndWhatIsNewerInPoundStays() throws Exception {
-    PoundStandIn pound = pound();
+  void writesOnlyMissingOrOlderSessions() throws Exception {
+    PoundSimulator pound = pound();
     pound.add(0, 0, key("same"), 0);
     pound.add(0, 0, key("newer-there"), 1);
     pound.add(0, 0, key("other-backend"), 1);
     pound.add(0, 0, key("extra"), 1);
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     table.put(session(0, 0, 0, "same", 0));
     table.put(session(0, 0, 0, "newer-there", 3));
     table.put(session(0, 0, 0, "other-backend", 0));
@@ -236,17 +239,17 @@ class PoundSinkTest extends PoundFixture {
     assertThat(report.unchanged()).isEqualTo(2);
     assertThat(report.extra()).isEqualTo(1);
     assertThat(report.removed()).isZero();
-    Map<HttpKey, HttpSession> there = held(pound);
+    Map<HttpKey, HttpSession> there = sessionsIn(pound);
     assertThat(there.get(httpKey(0, 0, "newer-there")).backend()).isEqualTo(1);
     assertThat(there.get(httpKey(0, 0, "other-backend")).backend()).isZero();
     assertThat(there).containsKey(httpKey(0, 0, "extra")).containsKey(httpKey(0, 0, "missing"));
   }
 
   @Test
-  void defect7_whatCannotBeWrittenIsRefusedByNameAndPoundLives() throws Exception {
-    PoundStandIn pound = pound();
+  void refusesInvalidSessionsWithReasonsWithoutCrashingPound() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     table.put(session(0, 0, 0, "good", 1));
     table.put(session(9, 0, 0, "a", 1));
     table.put(session(0, 300, 0, "b", 1));
@@ -268,20 +271,20 @@ class PoundSinkTest extends PoundFixture {
     assertThat(report.complete()).isFalse();
     assertThat(report.refused()).as("an expired one is no refusal").isEqualTo(5);
     assertThat(report.examples()).hasSize(6).noneMatch(text -> text.contains("f".repeat(9)));
-    assertThat(pound.alive()).isTrue();
-    assertThat(held(pound)).hasSize(1);
+    assertThat(pound.isAlive()).isTrue();
+    assertThat(sessionsIn(pound)).hasSize(1);
   }
 
   @Test
-  void aDryRunReportsTheSameAndChangesNothing() throws Exception {
-    PoundStandIn pound = pound();
+  void dryRunReportsPlannedWritesAndChangesNothing() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     long writes = pound.stats().writes();
     table.put(session(0, 0, 0, "a", 1));
     table.put(session(9, 0, 0, "b", 1));
     pound.add(0, 1, key("stranger"), 0);
-    within().until(() -> endpoint.link().mirror().size() == 1);
+    awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     ScopeReport report = endpoint.sink().write(order(true)).get(0);
     assertThat(report.planned()).hasSize(2).noneMatch(text -> text.contains("stranger"));
     assertThat(report.planned().get(0))
@@ -289,18 +292,18 @@ class PoundSinkTest extends PoundFixture {
     assertThat(report.planned().get(1)).matches("leave listener 0 service 1 .*");
     assertThat(report.applied()).isEqualTo(1);
     assertThat(report.refused()).isEqualTo(1);
-    assertThat(held(pound)).hasSize(1);
+    assertThat(sessionsIn(pound)).hasSize(1);
     assertThat(pound.stats().writes()).isEqualTo(writes);
     assertThat(pound.stats().dumps()).isEqualTo(1);
   }
 
   @Test
-  void withoutAConfigurationAllIsRefused() throws Exception {
-    PoundStandIn pound = pound();
+  void refusesAllWritesWithoutPoundConfiguration() throws Exception {
+    PoundSimulator pound = pound();
     pound.add(0, 0, key("there"), 0);
     PoundEndpoint endpoint =
-        closing(new PoundEndpoint(config(), Optional.of(directory.resolve("nowhere.cfg"))));
-    within().until(() -> endpoint.link().mirror().size() == 1);
+        closeAfterTest(new PoundEndpoint(config(), Optional.of(directory.resolve("nowhere.cfg"))));
+    awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     table.put(session(0, 0, 0, "a", 1));
     table.put(session(0, 0, 0, "there", 0));
     ScopeReport report = write(endpoint);
@@ -311,23 +314,23 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void aFileThatWasTouchedOrChangedInItsCommentsIsNoReasonToRefuse() throws Exception {
-    PoundStandIn pound = pound();
+  void stillWritesAfterCommentOnlyConfigChange() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     Files.writeString(cfg, "# deployed again\n" + Files.readString(cfg));
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(endpoint).applied()).isEqualTo(1);
     assertThat(endpoint.sink().warnings()).isEmpty();
     assertThat(endpoint.unprepared()).isEmpty();
-    assertThat(held(pound)).hasSize(1);
+    assertThat(sessionsIn(pound)).hasSize(1);
   }
 
   @Test
-  void whatPoundHasReadCountsAndWhatTheNewFileWouldRefuseIsSaid() throws Exception {
-    PoundStandIn pound = pound();
+  void usesRunningConfigAndReportsSessionsThatNewConfigWouldRefuse() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     Files.writeString(cfg, PoundCfgWriter.write(Farm.ofSpec(FARM, "1x300,2x300/2x60")));
     table.put(session(0, 0, 0, "a", 1));
     table.put(session(0, 0, 1, "b", 1));
@@ -336,16 +339,16 @@ class PoundSinkTest extends PoundFixture {
         .anyMatch(note -> note.matches(".*, 1 sessions .*unknown-backend.*"));
     assertThat(write(endpoint).applied()).isEqualTo(2);
     assertThat(endpoint.sink().warnings()).extracting("code").containsExactly("restart-pending");
-    assertThat(held(pound)).hasSize(2);
+    assertThat(sessionsIn(pound)).hasSize(2);
   }
 
   @Test
-  void aPoundWhoseFileWasChangedBeforeAnybodySawItIsNotWritten() throws Exception {
-    PoundStandIn pound = pound();
+  void refusesWritesWhenConfigFileIsNewerThanPoundProcess() throws Exception {
+    PoundSimulator pound = pound();
     pound.add(0, 0, key("there"), 0);
     Files.writeString(cfg, Files.readString(cfg)); // touched: now
     PoundEndpoint endpoint = endpoint();
-    within().until(() -> endpoint.link().mirror().size() == 1);
+    awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     table.put(session(0, 0, 0, "a", 1));
     ScopeReport report = write(endpoint);
     assertThat(report.reasons()).isEqualTo(Map.of(Reason.CONFIGURATION_NEWER_THAN_PROCESS, 1L));
@@ -357,23 +360,23 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void anErrorInTheConfigurationIsNamedAndWhatPoundHasReadCounts() throws Exception {
-    PoundStandIn pound = pound();
+  void warnsAboutInvalidConfigFileAndUsesRunningConfig() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
+    awaitLive(endpoint);
     Files.writeString(cfg, "ListenHTTP\n");
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(endpoint).applied()).isEqualTo(1);
     assertThat(endpoint.sink().warnings().get(0).text()).contains(cfg.toString());
-    assertThat(pound.alive()).isTrue();
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void whenTheFenceFalls_theWriteStopsAndSaysHowFarItCame() throws Exception {
-    PoundStandIn pound = pound();
+  void fencingStopsWriteAndReportsProgress() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
+    awaitLive(endpoint);
+    replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
     WriteOrder order =
         new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 3);
@@ -381,18 +384,18 @@ class PoundSinkTest extends PoundFixture {
         .isInstanceOf(FencedException.class)
         .hasMessageContaining("of " + MANY)
         .hasMessageContaining(order.fence().why());
-    within().until(() -> !held(pound).isEmpty());
-    assertThat(held(pound)).hasSizeLessThan(MANY);
-    assertThat(pound.alive()).isTrue();
+    awaitWithTimeout().until(() -> !sessionsIn(pound).isEmpty());
+    assertThat(sessionsIn(pound)).hasSizeLessThan(MANY);
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void whenInterrupted_theWriteEnds() throws Exception {
-    PoundStandIn pound = pound();
+  void interruptStopsWrite() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint();
-    live(endpoint);
-    manyIntoTheTable();
-    pound.stall(true);
+    awaitLive(endpoint);
+    replicateManySessions();
+    pound.setStalled(true);
     CompletableFuture<Throwable> end = new CompletableFuture<>();
     Thread writing =
         new Thread(
@@ -405,16 +408,16 @@ class PoundSinkTest extends PoundFixture {
               }
             });
     writing.start();
-    within().until(() -> writing.getState() != Thread.State.NEW && writing.isAlive());
+    awaitWithTimeout().until(() -> writing.getState() != Thread.State.NEW && writing.isAlive());
     writing.interrupt();
     assertThat(end.get(20, TimeUnit.SECONDS)).isInstanceOf(InterruptedException.class);
-    pound.stall(false);
-    live(endpoint);
-    assertThat(pound.alive()).isTrue();
+    pound.setStalled(false);
+    awaitLive(endpoint);
+    assertThat(pound.isAlive()).isTrue();
   }
 
   @Test
-  void anotherFarmsOrderIsNotThisSinks() throws Exception {
+  void ignoresWriteRequestForAnotherFarm() throws Exception {
     PoundEndpoint endpoint = endpoint();
     WriteOrder order =
         new WriteOrder(table, Set.of(Scope.farm("f2")), false, false, WriteOrder.Fence.NONE);

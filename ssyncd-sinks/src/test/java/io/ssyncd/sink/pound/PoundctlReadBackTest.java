@@ -3,7 +3,7 @@ package io.ssyncd.sink.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -43,14 +43,14 @@ class PoundctlReadBackTest extends PoundFixture {
     PoundctlTool tool =
         new PoundctlTool(program, directory.resolve("f1.ctl"), Duration.ofSeconds(20));
     PoundEndpoint opened =
-        closing(new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool)));
-    live(opened);
+        closeAfterTest(new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool)));
+    awaitLive(opened);
     return opened;
   }
 
   @Test
-  void whatTheToolListsIsApplied() throws Exception {
-    PoundStandIn pound = pound();
+  void countsSessionsListedByPoundctlAsApplied() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint =
         endpoint(
             "<session index=\"0\" key=\"a\" backend=\"0\" />\n"
@@ -62,12 +62,12 @@ class PoundctlReadBackTest extends PoundFixture {
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.complete()).isTrue();
     assertThat(report.notes()).isEmpty();
-    assertThat(held(pound)).hasSize(2);
+    assertThat(sessionsIn(pound)).hasSize(2);
     assertThat(pound.stats().listening()).as("it tells of its sessions again").isTrue();
   }
 
   @Test
-  void whatTheToolDoesNotListOrListsElsewhereIsMismatched() throws Exception {
+  void reportsMismatchWhenPoundctlOmitsSessionOrListsOtherBackend() throws Exception {
     pound();
     PoundEndpoint endpoint = endpoint("<session index=\"0\" key=\"moved\" backend=\"1\" />\n");
     table.put(session(0, 0, 0, "moved", 1));
@@ -82,7 +82,7 @@ class PoundctlReadBackTest extends PoundFixture {
 
   /** The tool of 2.8a.15 has no room for them. */
   @Test
-  void keysThatAreTooLongForTheToolAreReadBackByTheDump() throws Exception {
+  void verifiesKeysTooLongForPoundctlWithDump() throws Exception {
     pound();
     PoundEndpoint endpoint = endpoint("");
     HttpKey key = new HttpKey(FARM, 0, 0, Bytes.utf8("k".repeat(200)));
@@ -91,7 +91,7 @@ class PoundctlReadBackTest extends PoundFixture {
   }
 
   @Test
-  void whenTheToolFailsTheDumpIsBelievedAndThatIsSaid() throws Exception {
+  void fallsBackToDumpAndWarnsWhenPoundctlFails() throws Exception {
     pound();
     PoundEndpoint endpoint = open(directory.resolve("none"));
     table.put(session(0, 0, 0, "a", 1));
@@ -102,17 +102,17 @@ class PoundctlReadBackTest extends PoundFixture {
   }
 
   @Test
-  void aToolThatCannotBeRunIsSaidAtOnceAndNoLongerThanThat() throws Exception {
+  void warnsOnlyWhilePoundctlIsNotExecutable() throws Exception {
     pound();
     Path program = directory.resolve("late");
     PoundEndpoint endpoint = open(program);
     PoundSink sink = (PoundSink) endpoint.sink();
-    sink.lookAtTool();
+    sink.checkPoundctl();
     assertThat(sink.warnings()).extracting("code").containsExactly("poundctl-failed");
 
     Files.writeString(program, "#!/bin/sh\n");
     Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));
-    sink.lookAtTool();
+    sink.checkPoundctl();
 
     assertThat(sink.warnings()).isEmpty();
   }

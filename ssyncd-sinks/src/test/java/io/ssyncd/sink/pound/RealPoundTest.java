@@ -13,12 +13,12 @@ import org.junit.jupiter.api.condition.EnabledIf;
 @EnabledIf("available")
 class RealPoundTest extends PoundContract {
   static boolean available() {
-    return RealPound.unavailable().isEmpty();
+    return RealPound.unavailableReason().isEmpty();
   }
 
   @Override
   PoundProcess start(Path where, Farm farm) throws IOException {
-    return PoundProcess.real(where, farm);
+    return PoundProcess.startReal(where, farm);
   }
 
   /** {@code SSYNCD_POUNDCTL} names it; the control socket is where {@link RealPound} has it. */

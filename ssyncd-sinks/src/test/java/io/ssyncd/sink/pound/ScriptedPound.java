@@ -38,11 +38,11 @@ final class ScriptedPound implements AutoCloseable {
   private final Map<HttpKey, HttpSession> sessions = new LinkedHashMap<>();
   private final List<SocketChannel> connections = new CopyOnWriteArrayList<>();
   private volatile @Nullable SocketChannel current;
-  volatile boolean deaf;
+  volatile boolean ignoresDumpRequests;
   volatile boolean dropsWrites;
 
   /** Takes nothing, but never stops to tell of that session. */
-  volatile @Nullable HttpSession babbles;
+  volatile @Nullable HttpSession endlesslyRepeatedSession;
 
   volatile int fragment = Integer.MAX_VALUE;
   final AtomicInteger requests = new AtomicInteger();
@@ -77,8 +77,10 @@ final class ScriptedPound implements AutoCloseable {
   private void serve(SocketChannel connection) {
     try (connection) {
       DataInputStream in = new DataInputStream(Channels.newInputStream(connection));
-      for (HttpSession again = babbles; again != null; again = babbles) {
-        tell(again);
+      for (HttpSession again = endlesslyRepeatedSession;
+          again != null;
+          again = endlesslyRepeatedSession) {
+        sendAddEvent(again);
       }
       while (true) {
         handle(in);
@@ -122,7 +124,7 @@ final class ScriptedPound implements AutoCloseable {
   }
 
   private synchronized void dump() throws IOException {
-    if (!deaf) {
+    if (!ignoresDumpRequests) {
       for (HttpSession session : sessions.values()) {
         send(frame(ADD, session));
       }
@@ -135,7 +137,7 @@ final class ScriptedPound implements AutoCloseable {
   }
 
   /** Loses a session without telling. */
-  synchronized void lose(HttpKey key) {
+  synchronized void removeSilently(HttpKey key) {
     sessions.remove(key);
   }
 
@@ -150,12 +152,12 @@ final class ScriptedPound implements AutoCloseable {
   }
 
   synchronized void delete(HttpSession session) throws IOException {
-    lose(session.key());
+    removeSilently(session.key());
     send(frame(DELETE, session));
   }
 
   /** An addition that tells of nothing that is there. */
-  void tell(HttpSession session) throws IOException {
+  void sendAddEvent(HttpSession session) throws IOException {
     send(frame(ADD, session));
   }
 
@@ -176,7 +178,7 @@ final class ScriptedPound implements AutoCloseable {
   }
 
   /** Closes all connections; the process, the listener and the sessions stay. */
-  void drop() throws IOException {
+  void dropConnections() throws IOException {
     for (SocketChannel connection : connections) {
       connection.close();
     }
@@ -206,7 +208,7 @@ final class ScriptedPound implements AutoCloseable {
   public void close() {
     try {
       server.close();
-      drop();
+      dropConnections();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,40 +18,40 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class StuckPoundTest extends PoundFixture {
   @Test
-  void whenThereIsNoPound_theWriteFailsNamingTheSocket() {
+  void writeFailsWithSocketPathWhenPoundIsAbsent() {
     PoundEndpoint endpoint = endpoint();
-    within().until(() -> !endpoint.source().status().warnings().isEmpty());
+    awaitWithTimeout().until(() -> !endpoint.source().status().warnings().isEmpty());
     assertThatThrownBy(() -> write(endpoint))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("ssync_f1.socket");
   }
 
   @Test
-  void whenPoundIsDeaf_theWriteFails() throws Exception {
-    ScriptedPound pound = closing(new ScriptedPound(directory));
-    pound.deaf = true;
+  void writeFailsWhenPoundSendsNoEvents() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.ignoresDumpRequests = true;
     PoundEndpoint endpoint = endpoint();
-    within()
+    awaitWithTimeout()
         .untilAsserted(
             () ->
                 assertThat(endpoint.source().status().warnings())
                     .extracting("code")
                     .contains("pound-deaf"));
-    within().until(() -> endpoint.link().status().connections() == 2);
-    within().until(() -> pound.requests.get() == 2);
+    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
+    awaitWithTimeout().until(() -> pound.requests.get() == 2);
     table.put(session(0, 0, 0, "a", 1));
     assertThatThrownBy(() -> write(endpoint)).hasMessageContaining("pound-deaf");
   }
 
   /** A promotion tries every other second; each dump used to leave a canary. */
   @Test
-  void whoTriesAgainAndAgainToWriteADeafPoundDoesNotFillItWithCanaries() throws Exception {
-    ScriptedPound pound = closing(new ScriptedPound(directory));
-    pound.deaf = true;
+  void writeRetriesRequestNoMoreDumpsFromSilentPound() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.ignoresDumpRequests = true;
     Duration hour = Duration.ofHours(1);
     PoundEndpoint endpoint =
         endpoint(config().withDeafCheck(new PoundLinkConfig.BackOff(hour, hour)));
-    within().until(() -> pound.requests.get() == 2 && deaf(endpoint));
+    awaitWithTimeout().until(() -> pound.requests.get() == 2 && warnsAboutMissingEvents(endpoint));
     table.put(session(0, 0, 0, "a", 1));
     for (int i = 0; i < 20; i++) {
       assertThatThrownBy(() -> write(endpoint))
@@ -62,37 +62,37 @@ class StuckPoundTest extends PoundFixture {
   }
 
   @Test
-  void aPoundThatWasTakenForDeafIsAskedAgainAndThenWritten() throws Exception {
-    ScriptedPound pound = closing(new ScriptedPound(directory));
-    pound.deaf = true;
+  void rechecksSilentPoundAndWritesOnceItResponds() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.ignoresDumpRequests = true;
     PoundEndpoint endpoint =
         endpoint(
             config()
                 .withDeafCheck(
                     new PoundLinkConfig.BackOff(Duration.ofMillis(50), Duration.ofSeconds(1))));
-    within().until(() -> pound.requests.get() > 2 && deaf(endpoint));
+    awaitWithTimeout().until(() -> pound.requests.get() > 2 && warnsAboutMissingEvents(endpoint));
     assertThat(endpoint.source().isDeaf()).isTrue();
 
-    pound.deaf = false;
+    pound.ignoresDumpRequests = false;
 
-    live(endpoint);
+    awaitLive(endpoint);
     assertThat(endpoint.source().isDeaf()).isFalse();
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(endpoint).applied()).isEqualTo(1);
   }
 
-  private static boolean deaf(PoundEndpoint endpoint) {
+  private static boolean warnsAboutMissingEvents(PoundEndpoint endpoint) {
     return endpoint.source().status().warnings().stream()
         .anyMatch(warning -> warning.code().equals("pound-deaf"));
   }
 
   @Test
-  void aPoundThatStandsStillIsSaidAndGoneOnWithWhenItMoves() throws Exception {
-    PoundStandIn pound = pound();
+  void warnsAboutStalledPoundAndResumesWhenItRecovers() throws Exception {
+    PoundSimulator pound = pound();
     PoundEndpoint endpoint = endpoint(config().withAnswerTimeout(Duration.ofMillis(300)));
-    live(endpoint);
-    manyIntoTheTable();
-    pound.stall(true);
+    awaitLive(endpoint);
+    replicateManySessions();
+    pound.setStalled(true);
     assertThatThrownBy(() -> write(endpoint))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("ssync_f1.socket");
@@ -113,32 +113,32 @@ class StuckPoundTest extends PoundFixture {
     dumping.join();
     assertThat(stalledWarning).isTrue();
     assertThat(endpoint.source().status().warnings()).extracting("code").contains("pound-stalled");
-    pound.stall(false);
-    within().until(() -> endpoint.source().status().warnings().isEmpty());
+    pound.setStalled(false);
+    awaitWithTimeout().until(() -> endpoint.source().status().warnings().isEmpty());
     ScopeReport report = write(endpoint);
     assertThat(report.applied() + report.unchanged()).isEqualTo(MANY);
-    assertThat(held(pound)).isEqualTo(table.asMap());
+    assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
   }
 
   @Test
-  void aPoundThatTakesNothingButTalksOnDoesNotHoldAWriteForEver() throws Exception {
-    ScriptedPound pound = closing(new ScriptedPound(directory));
-    pound.babbles = session(0, 0, 0, "a", 1);
+  void writeTimesOutWhenPoundSendsEventsButNeverReads() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.endlesslyRepeatedSession = session(0, 0, 0, "a", 1);
     PoundEndpoint endpoint = endpoint(config().withAnswerTimeout(Duration.ofMillis(300)));
-    within().until(() -> endpoint.link().status().events() > 100);
+    awaitWithTimeout().until(() -> endpoint.link().status().events() > 100);
     assertThatThrownBy(() -> write(endpoint))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("does not respond");
     assertThat(endpoint.source().status().warnings()).extracting("code").contains("pound-stalled");
-    pound.babbles = null;
-    live(endpoint);
+    pound.endlesslyRepeatedSession = null;
+    awaitLive(endpoint);
   }
 
   @Test
-  void whenTheSocketIsADirectory_thatIsSaid() throws Exception {
+  void warnsWhenSocketPathIsADirectory() throws Exception {
     Path socket = Files.createDirectory(directory.resolve("ssync_f1.socket"));
     PoundEndpoint endpoint = endpoint();
-    within()
+    awaitWithTimeout()
         .untilAsserted(
             () ->
                 assertThat(endpoint.source().status().warnings())
@@ -146,7 +146,7 @@ class StuckPoundTest extends PoundFixture {
                     .contains("pound-socket-invalid"));
     Files.delete(socket);
     pound();
-    live(endpoint);
+    awaitLive(endpoint);
     assertThat(endpoint.source().status().warnings()).isEmpty();
   }
 }

@@ -46,7 +46,7 @@ class ReadinessPollerTest {
   }
 
   /** Lets the running check end in that way, and waits until the next one has begun. */
-  private Readiness after(ReadinessPoller.Check result) throws InterruptedException {
+  private Readiness completeCheckWith(ReadinessPoller.Check result) throws InterruptedException {
     results.add(result);
     begun.acquire();
     return poller.get(table);
@@ -55,10 +55,10 @@ class ReadinessPollerTest {
   @Test
   void reportsAProblemAfterTwoChecksAndARecoveryAfterOne() throws Exception {
     assertThat(start().state()).isEqualTo(Readiness.State.CATCHING_UP);
-    assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
-    assertThat(after(current -> MISSING)).isEqualTo(Readiness.READY);
-    assertThat(after(current -> MISSING)).isEqualTo(MISSING);
-    assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
+    assertThat(completeCheckWith(current -> Readiness.READY)).isEqualTo(Readiness.READY);
+    assertThat(completeCheckWith(current -> MISSING)).isEqualTo(Readiness.READY);
+    assertThat(completeCheckWith(current -> MISSING)).isEqualTo(MISSING);
+    assertThat(completeCheckWith(current -> Readiness.READY)).isEqualTo(Readiness.READY);
   }
 
   @Test
@@ -72,10 +72,10 @@ class ReadinessPollerTest {
         current -> {
           throw new IllegalStateException("a session key");
         };
-    assertThat(after(unreadable))
+    assertThat(completeCheckWith(unreadable))
         .isEqualTo(Readiness.notReady("the check of the maps failed; see the log"));
-    assertThat(after(broken).reason()).contains("failed").doesNotContain("session key");
-    assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
+    assertThat(completeCheckWith(broken).reason()).contains("failed").doesNotContain("session key");
+    assertThat(completeCheckWith(current -> Readiness.READY)).isEqualTo(Readiness.READY);
   }
 
   @Test

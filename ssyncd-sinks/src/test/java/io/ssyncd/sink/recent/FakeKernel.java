@@ -22,12 +22,12 @@ final class FakeKernel implements TableFiles {
 
   final List<String> commands = new ArrayList<>();
   private final SortedMap<String, Map<RecentAddress, Row>> tables = new TreeMap<>();
-  private final Command understands;
+  private final RecentWriteFormat supportedCommand;
   private final long base =
       (1L << 32)
           + Math.round((System.nanoTime() / 1e9 - 300) * HZ)
           - System.nanoTime() * HZ / 1_000_000_000;
-  int room = 100;
+  int capacity = 100;
   int ring = 32;
 
   /** How many reads of which table end with EIO, as those of a table that goes away meanwhile. */
@@ -47,8 +47,8 @@ final class FakeKernel implements TableFiles {
     final List<Long> stamps = new ArrayList<>();
   }
 
-  FakeKernel(Command understands) {
-    this.understands = understands;
+  FakeKernel(RecentWriteFormat supportedCommand) {
+    this.supportedCommand = supportedCommand;
   }
 
   long jiffies() {
@@ -94,18 +94,18 @@ final class FakeKernel implements TableFiles {
       evict(rows);
     }
     row.stamps.add(stamp);
-    cut(row);
+    trimTimestamps(row);
     rows.put(address, row);
     return row;
   }
 
   private void evict(Map<RecentAddress, Row> rows) {
-    if (rows.size() >= room) {
+    if (rows.size() >= capacity) {
       rows.remove(rows.keySet().iterator().next());
     }
   }
 
-  private void cut(Row row) {
+  private void trimTimestamps(Row row) {
     while (row.stamps.size() > ring) {
       row.stamps.remove(0);
     }
@@ -154,7 +154,7 @@ final class FakeKernel implements TableFiles {
           throw new IOException("Input/output error"); // also if one of its name was made anew
         }
         String text = StandardCharsets.US_ASCII.decode(buffer.duplicate()).toString();
-        int taken = take(table, text);
+        int taken = execute(table, text);
         buffer.position(buffer.position() + taken);
         afterWrite.accept(table, text);
         return taken;
@@ -165,14 +165,14 @@ final class FakeKernel implements TableFiles {
     };
   }
 
-  private synchronized int take(String table, String text) throws IOException {
+  private synchronized int execute(String table, String text) throws IOException {
     Map<RecentAddress, Row> rows = existing(table);
     switch (text.charAt(0)) {
       case '/' -> {
         commands.add("/");
         rows.clear();
       }
-      case '+', '-' -> stock(rows, text);
+      case '+', '-' -> executeStockCommand(rows, text);
       case '*' -> {
         return restore(rows, text);
       }
@@ -181,7 +181,7 @@ final class FakeKernel implements TableFiles {
     return text.length();
   }
 
-  private void stock(Map<RecentAddress, Row> rows, String text) throws IOException {
+  private void executeStockCommand(Map<RecentAddress, Row> rows, String text) throws IOException {
     String first = text.substring(0, text.indexOf('\n'));
     commands.add(first);
     RecentAddress address = address(first.substring(1));
@@ -193,18 +193,18 @@ final class FakeKernel implements TableFiles {
   }
 
   private int restore(Map<RecentAddress, Row> rows, String text) throws IOException {
-    if (understands == Command.STOCK) {
+    if (supportedCommand == RecentWriteFormat.STOCK) {
       throw invalid();
     }
-    if (understands == Command.LEGACY) {
-      line(rows, text.substring(0, text.length() - 1), false);
+    if (supportedCommand == RecentWriteFormat.LEGACY) {
+      restoreLine(rows, text.substring(0, text.length() - 1), false);
       return text.length();
     }
     int done = 0;
     for (int lines = 0; done < text.length() && lines < linesPerWrite; lines++) {
       int end = text.indexOf('\n', done);
       try {
-        line(rows, text.substring(done, end), true);
+        restoreLine(rows, text.substring(done, end), true);
       } catch (IOException e) {
         if (done == 0) {
           throw e;
@@ -216,8 +216,9 @@ final class FakeKernel implements TableFiles {
     return done;
   }
 
-  private void line(Map<RecentAddress, Row> rows, String line, boolean replace) throws IOException {
-    if (line.contains(":") && understands == Command.LEGACY) {
+  private void restoreLine(Map<RecentAddress, Row> rows, String line, boolean replace)
+      throws IOException {
+    if (line.contains(":") && supportedCommand == RecentWriteFormat.LEGACY) {
       throw invalid();
     }
     commands.add(line);
@@ -234,7 +235,7 @@ final class FakeKernel implements TableFiles {
     for (int i = 2; i < fields.length; i++) {
       row.stamps.add(Math.min(jiffies(), Long.parseUnsignedLong(fields[i])));
     }
-    cut(row);
+    trimTimestamps(row);
     rows.put(address, row);
   }
 

@@ -19,37 +19,38 @@ import org.junit.jupiter.params.provider.EnumSource;
 class FullTablesTest extends RecentSinkFixture {
   @Test
   @Tag("long")
-  void aHundredThousandEntriesGoInBatchesAndAreReadBack() throws Exception {
+  void writesAndVerifiesHundredThousandEntriesInBatches() throws Exception {
     int many = 100_000;
     Files.writeString(module.resolve("parameters/ip_list_tot"), many + "\n");
-    kernel(Command.RESTORE, List.of());
-    kernel.room = many;
+    kernel(RecentWriteFormat.RESTORE, List.of());
+    kernel.capacity = many;
     AtomicInteger writes = new AtomicInteger();
     kernel.afterWrite = (table, text) -> writes.addAndGet(table.equals("T") ? 1 : 0);
     for (int i = 0; i < many; i++) {
-      hold("T", v4(i), 1_000_000L - 5 * i, 999_000L - 5 * i);
+      replicateEntry("T", v4(i), 1_000_000L - 5 * i, 999_000L - 5 * i);
     }
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied()).isEqualTo(many);
     assertThat(report.complete()).isTrue();
     // 41 bytes an entry, a mebibyte a write.
     assertThat(writes.get()).isLessThan(10);
-    assertThat(writeT().unchanged()).isEqualTo(many);
+    assertThat(writeTableT().unchanged()).isEqualTo(many);
   }
 
   @ParameterizedTest
   @EnumSource(
-      value = Command.class,
+      value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void ofMoreThanTheTableHoldsTheNewestAreWrittenOldestFirst(Command command) throws Exception {
+  void writesNewestEntriesOldestFirstWhenTableIsTooSmall(RecentWriteFormat command)
+      throws Exception {
     kernel(command, List.of());
     for (int i = 0; i < 150; i++) {
-      hold("T", v4(i), 200_000 - 1000L * i);
+      replicateEntry("T", v4(i), 200_000 - 1000L * i);
     }
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied()).isEqualTo(100);
     assertThat(report.reasons()).containsEntry(Reason.TABLE_FULL, 50L);
@@ -68,22 +69,21 @@ class FullTablesTest extends RecentSinkFixture {
 
   @ParameterizedTest
   @EnumSource(
-      value = Command.class,
+      value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void defect6ATableFullOfOldRowsIsNeverFlushedButGivesWayRowByRow(Command command)
-      throws Exception {
+  void evictsOldRowsOneByOneInsteadOfFlushingFullTable(RecentWriteFormat command) throws Exception {
     kernel(command, List.of());
     for (int i = 0; i < 100; i++) {
       kernel.packet("T", v4(1000 + i), 100L * FakeKernel.HZ - i);
     }
     kernel.packet("T", v4(1099), 1);
     for (int i = 0; i < 30; i++) {
-      hold("T", v4(i), 1000);
+      replicateEntry("T", v4(i), 1000);
     }
     kernel.afterWrite =
         (table, text) -> assertThat(kernel.rows("T").size()).isGreaterThanOrEqualTo(99);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(commands()).doesNotContain("/");
     assertThat(report.applied()).isEqualTo(30);
@@ -93,12 +93,12 @@ class FullTablesTest extends RecentSinkFixture {
   }
 
   @Test
-  void aRingShorterThanTheEntryKeepsTheNewest() throws Exception {
-    kernel(Command.RESTORE, List.of());
+  void keepsNewestTimestampsWhenKernelRingIsTooShort() throws Exception {
+    kernel(RecentWriteFormat.RESTORE, List.of());
     kernel.ring = 4;
-    hold("T", v4(1), LongStream.range(0, 10).map(i -> 10_000 - i * 1000).toArray());
+    replicateEntry("T", v4(1), LongStream.range(0, 10).map(i -> 10_000 - i * 1000).toArray());
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied()).isEqualTo(1);
     assertThat(report.notes()).anyMatch(note -> note.contains("more hits than"));

@@ -43,8 +43,8 @@ abstract class RealTablesFixture {
   KernelTables leadersTables;
 
   @BeforeAll
-  static void onlyRoot() {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+  static void assumeRoot() {
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
   }
 
   @BeforeEach
@@ -62,16 +62,16 @@ abstract class RealTablesFixture {
     NetworkNamespace made = NetworkNamespace.create();
     open.add(made);
     for (String address : List.of(FIRST, SECOND, SIX)) {
-      made.address(address);
+      made.addAddress(address);
     }
-    made.recentTable("T", false);
-    made.recentTable("T6", true);
+    made.createRecentTable("T", false);
+    made.createRecentTable("T6", true);
     return made;
   }
 
   static RecentConfig config(NetworkNamespace namespace) {
     return RecentConfig.defaults()
-        .withProcDir(namespace.recentTables())
+        .withProcDir(namespace.recentTablesDirectory())
         .withInterval(Duration.ofMillis(50));
   }
 
@@ -86,18 +86,18 @@ abstract class RealTablesFixture {
     return new RecentKey(table, Bytes.of(InetAddress.getByName(address).getAddress()));
   }
 
-  RecentEntry held(String table, String address) throws Exception {
+  RecentEntry replicatedEntry(String table, String address) throws Exception {
     SessionRecord session = cluster.table().get(key(table, address));
     return (RecentEntry) session;
   }
 
-  void hold(String table, String address, long ageMs) throws Exception {
+  void replicateEntry(String table, String address, long ageMs) throws Exception {
     long stamp = System.currentTimeMillis() - ageMs;
     cluster.apply(new Mutation.Put(new RecentEntry(key(table, address), 64, stamp)));
   }
 
   static Path table(NetworkNamespace namespace, String table) {
-    return namespace.recentTables().resolve(table);
+    return namespace.recentTablesDirectory().resolve(table);
   }
 
   static List<String> rows(NetworkNamespace namespace, String table) throws Exception {
@@ -114,11 +114,11 @@ abstract class RealTablesFixture {
   }
 
   /** Two changes made one after the other have both been seen: so has what came before them. */
-  void lookedAt() throws Exception {
+  void awaitFullPoll() throws Exception {
     for (int i = 0; i < 2; i++) {
-      int before = cluster.offered().size();
-      leader.packets(SECOND, 1);
-      await().until(() -> cluster.offered().size() > before);
+      int before = cluster.offeredMutations().size();
+      leader.sendPackets(SECOND, 1);
+      await().until(() -> cluster.offeredMutations().size() > before);
     }
   }
 
@@ -128,7 +128,7 @@ abstract class RealTablesFixture {
     return made;
   }
 
-  static boolean put(Mutation mutation, String address) {
+  static boolean isPutOf(Mutation mutation, String address) {
     return mutation instanceof Mutation.Put put
         && put.session() instanceof RecentEntry entry
         && entry.key().addressText().equals(address);

@@ -24,17 +24,17 @@ class RealTablesTest extends RealTablesFixture {
   @Test
   void aTableIsEmptyUntilItsFirstRow() throws Exception {
     assertThat(leadersTables.files().isEmpty("T")).isTrue();
-    hold("T", FIRST, 1_000);
+    replicateEntry("T", FIRST, 1_000);
     assertThat(write(leading, "T").applied()).isEqualTo(1);
     assertThat(leadersTables.files().isEmpty("T")).isFalse();
   }
 
   /** Rows of both families, whoever wrote them; a table that no rule names is passed over. */
   @Test
-  void whatAnOperatorPurgesAndClearsIsOutOfTheKernel() throws Exception {
-    follower.packets(FIRST, 1);
-    follower.packets(SECOND, 1);
-    follower.packets(SIX, 1);
+  void purgeAndClearRemoveRowsFromKernel() throws Exception {
+    follower.sendPackets(FIRST, 1);
+    follower.sendPackets(SECOND, 1);
+    follower.sendPackets(SIX, 1);
     await().until(() -> rows(follower, "T").size() + rows(follower, "T6").size() == 3);
     RecentSink sink = (RecentSink) following.sink();
 
@@ -50,44 +50,48 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void defect4And5EveryRowOfBothFamiliesInWallClockTime() throws Exception {
+  void replicatesIpv4AndIpv6RowsWithWallClockTimestamps() throws Exception {
     leading.source().start(cluster);
     long before = System.currentTimeMillis();
-    leader.packets(FIRST, 3);
-    leader.packets(SIX, 2);
-    leader.packets(SECOND, 1);
+    leader.sendPackets(FIRST, 3);
+    leader.sendPackets(SIX, 2);
+    leader.sendPackets(SECOND, 1);
 
-    await().until(() -> held("T", SECOND) != null && held("T6", SIX) != null);
-    await().until(() -> held("T", FIRST).stamps() == 3 && held("T6", SIX).stamps() == 2);
-    assertThat(held("T", FIRST).ttl()).isEqualTo(64);
-    for (RecentEntry entry : List.of(held("T", FIRST), held("T6", SIX))) {
+    await().until(() -> replicatedEntry("T", SECOND) != null && replicatedEntry("T6", SIX) != null);
+    await()
+        .until(
+            () ->
+                replicatedEntry("T", FIRST).stamps() == 3
+                    && replicatedEntry("T6", SIX).stamps() == 2);
+    assertThat(replicatedEntry("T", FIRST).ttl()).isEqualTo(64);
+    for (RecentEntry entry : List.of(replicatedEntry("T", FIRST), replicatedEntry("T6", SIX))) {
       assertThat(entry.stampMs(0)).isBetween(before - 20, System.currentTimeMillis());
       assertThat(entry.lastSeenMs()).isBetween(entry.stampMs(0), System.currentTimeMillis());
     }
   }
 
-  private RecentConfig masked(Optional<String> scratch) {
+  private RecentConfig configWithoutTimerList(Optional<String> scratch) {
     RecentConfig config = config(leader).withTimerList(Path.of("/proc/none"));
     return scratch.map(config::withScratchTable).orElse(config);
   }
 
   @Test
-  void whereTimersCannotBeReadATableOfItsOwnTellsTheTime() throws Exception {
-    leader.recentTable("scratch", false);
-    KernelTables tables = new KernelTables(masked(Optional.of("scratch")));
+  void calibratesJiffiesWithScratchTableWhenTimerListIsUnreadable() throws Exception {
+    leader.createRecentTable("scratch", false);
+    KernelTables tables = new KernelTables(configWithoutTimerList(Optional.of("scratch")));
     RecentEndpoint endpoint = open(tables);
     long before = System.currentTimeMillis();
-    leader.packets(FIRST, 1);
+    leader.sendPackets(FIRST, 1);
     long after = System.currentTimeMillis();
     endpoint.source().start(cluster);
     // 50 writes and as many looks tell it: long, where others keep the processors busy.
-    await().atMost(Duration.ofMinutes(1)).until(() -> held("T", FIRST) != null);
+    await().atMost(Duration.ofMinutes(1)).until(() -> replicatedEntry("T", FIRST) != null);
 
     long slack =
         tables.clock().moment().tickMs()
             + 1
             + tables.clock().errorNanos().orElseThrow() / 1_000_000;
-    assertThat(held("T", FIRST).lastSeenMs()).isBetween(before - slack, after + slack);
+    assertThat(replicatedEntry("T", FIRST).lastSeenMs()).isBetween(before - slack, after + slack);
     assertThat(cluster.table().counts()).doesNotContainKey(Scope.table("scratch"));
     assertThat(endpoint.figures())
         .filteredOn(figure -> figure.name().equals("jiffies_error_seconds"))
@@ -96,9 +100,9 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void whereNothingTellsTheTimeThatIsSaidAndNothingIsReported() throws Exception {
-    RecentEndpoint endpoint = open(new KernelTables(masked(Optional.empty())));
-    leader.packets(FIRST, 1);
+  void warnsAndReplicatesNothingWithoutJiffiesClock() throws Exception {
+    RecentEndpoint endpoint = open(new KernelTables(configWithoutTimerList(Optional.empty())));
+    leader.sendPackets(FIRST, 1);
     endpoint.source().start(cluster);
 
     await().until(() -> !endpoint.source().status().warnings().isEmpty());
@@ -109,34 +113,41 @@ class RealTablesTest extends RealTablesFixture {
               assertThat(warning.code()).isEqualTo("jiffies-clock");
               assertThat(warning.text()).contains("/proc/none").contains("recent.scratch-table");
             });
-    assertThat(cluster.offered()).isEmpty();
+    assertThat(cluster.offeredMutations()).isEmpty();
   }
 
   @Test
-  void defect14AFullTurnOfTheKernelsRingIsSeen() throws Exception {
-    leader.packets(FIRST, 40);
+  void detectsChangeAfterTimestampRingWrapsCompletely() throws Exception {
+    leader.sendPackets(FIRST, 40);
     leading.source().start(cluster);
-    await().until(() -> held("T", FIRST) != null && held("T", FIRST).stamps() == 32);
-    RecentEntry before = held("T", FIRST);
+    await()
+        .until(
+            () ->
+                replicatedEntry("T", FIRST) != null && replicatedEntry("T", FIRST).stamps() == 32);
+    RecentEntry before = replicatedEntry("T", FIRST);
     String row = rows(leader, "T").get(0);
     String index = row.replaceAll(".*oldest_pkt: (\\d+) .*", "$1");
 
-    leader.packets(FIRST, 32);
+    leader.sendPackets(FIRST, 32);
     assertThat(rows(leader, "T").get(0)).contains("oldest_pkt: " + index + " ");
-    await().until(() -> held("T", FIRST).stampMs(0) > before.lastSeenMs());
-    assertThat(held("T", FIRST).stamps()).isEqualTo(32);
+    await().until(() -> replicatedEntry("T", FIRST).stampMs(0) > before.lastSeenMs());
+    assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(32);
   }
 
   @Test
-  void whatTheLeaderSawIsPresentOnTheFollowerAfterAWrite() throws Exception {
+  void writesLeadersEntriesIntoFollowersKernel() throws Exception {
     leading.source().start(cluster);
-    leader.packets(FIRST, 3);
-    leader.packets(SIX, 2);
-    await().until(() -> held("T", FIRST) != null && held("T", FIRST).stamps() == 3);
-    await().until(() -> held("T6", SIX) != null && held("T6", SIX).stamps() == 2);
+    leader.sendPackets(FIRST, 3);
+    leader.sendPackets(SIX, 2);
+    await()
+        .until(
+            () -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", FIRST).stamps() == 3);
+    await()
+        .until(
+            () -> replicatedEntry("T6", SIX) != null && replicatedEntry("T6", SIX).stamps() == 2);
     leading.source().stop();
-    RecentEntry before = held("T", FIRST);
-    cluster.forget();
+    RecentEntry before = replicatedEntry("T", FIRST);
+    cluster.clearOfferedMutations();
 
     ScopeReport report = write(following, "T");
 
@@ -147,33 +158,33 @@ class RealTablesTest extends RealTablesFixture {
 
     // Promoted: its own writes are no news, the ages stay in the cluster, and new hits are added.
     following.source().start(cluster);
-    follower.packets(SECOND, 1);
-    await().until(() -> held("T", SECOND) != null);
-    assertThat(cluster.offered()).hasSize(1);
-    assertThat(held("T", FIRST)).isEqualTo(before);
-    follower.packets(FIRST, 1);
-    await().until(() -> held("T", FIRST).stamps() == 4);
-    assertThat(held("T", FIRST).stampMs(0)).isEqualTo(before.stampMs(0));
-    assertThat(held("T", FIRST).lastSeenMs()).isGreaterThan(before.lastSeenMs());
+    follower.sendPackets(SECOND, 1);
+    await().until(() -> replicatedEntry("T", SECOND) != null);
+    assertThat(cluster.offeredMutations()).hasSize(1);
+    assertThat(replicatedEntry("T", FIRST)).isEqualTo(before);
+    follower.sendPackets(FIRST, 1);
+    await().until(() -> replicatedEntry("T", FIRST).stamps() == 4);
+    assertThat(replicatedEntry("T", FIRST).stampMs(0)).isEqualTo(before.stampMs(0));
+    assertThat(replicatedEntry("T", FIRST).lastSeenMs()).isGreaterThan(before.lastSeenMs());
   }
 
   @Test
-  void writesIntoALeaderThatIngestsAreNoNews() throws Exception {
-    leader.packets(FIRST, 1);
+  void leaderDoesNotIngestItsOwnWrites() throws Exception {
+    leader.sendPackets(FIRST, 1);
     leading.source().start(cluster);
-    await().until(() -> held("T", FIRST) != null);
-    hold("T", "10.8.0.1", 5000);
-    cluster.forget();
+    await().until(() -> replicatedEntry("T", FIRST) != null);
+    replicateEntry("T", "10.8.0.1", 5000);
+    cluster.clearOfferedMutations();
 
     assertThat(write(leading, "T").applied()).isEqualTo(1);
-    lookedAt();
+    awaitFullPoll();
 
-    assertThat(cluster.offered()).allMatch(mutation -> put(mutation, SECOND));
+    assertThat(cluster.offeredMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
     assertThat(rows(leader, "T")).hasSize(3);
   }
 
   @Test
-  void anEntryIsTakenOutWhenItsOwnTimeIsOver() throws Exception {
+  void removesRestoredEntryAtOriginalExpiry() throws Exception {
     Duration persistence = Duration.ofSeconds(3);
     RecentEndpoint limited =
         new RecentEndpoint(
@@ -183,12 +194,12 @@ class RealTablesTest extends RealTablesFixture {
                         new TablePolicy(
                             "T", Optional.of(persistence), TablePolicy.Hits.PRESENCE))));
     open.add(limited::close);
-    hold("T", "10.8.0.1", 1000);
-    hold("T", FIRST, 1000);
-    long ends = held("T", FIRST).lastSeenMs() + persistence.toMillis();
+    replicateEntry("T", "10.8.0.1", 1000);
+    replicateEntry("T", FIRST, 1000);
+    long ends = replicatedEntry("T", FIRST).lastSeenMs() + persistence.toMillis();
 
     assertThat(write(limited, "T").notes()).anyMatch(note -> note.contains(" 3 s after"));
-    follower.packets(FIRST, 1);
+    follower.sendPackets(FIRST, 1);
     await().until(() -> rows(follower, "T").size() == 1);
 
     assertThat(System.currentTimeMillis()).isGreaterThanOrEqualTo(ends);
@@ -198,10 +209,10 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void ofMoreThanATableHoldsTheNewestAreKept() throws Exception {
+  void keepsNewestEntriesWhenTableIsTooSmall() throws Exception {
     int room = leadersTables.module().room();
     for (int i = 0; i < room + 20; i++) {
-      hold("T", "10.7." + i / 250 + "." + i % 250, 1_000_000 - 1000L * i);
+      replicateEntry("T", "10.7." + i / 250 + "." + i % 250, 1_000_000 - 1000L * i);
     }
 
     ScopeReport report = write(following, "T");
@@ -215,7 +226,7 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void defect6AFullTableIsNotEmptiedOnTheWay() throws Exception {
+  void doesNotFlushFullTableDuringWrite() throws Exception {
     int room = leadersTables.module().room();
     StringBuilder fill = new StringBuilder();
     for (int i = 0; i < room; i++) {
@@ -223,8 +234,8 @@ class RealTablesTest extends RealTablesFixture {
       fill.append(table(follower, "T")).append('\n');
     }
     follower.run("bash", "-c", fill.toString());
-    hold("T", "10.7.0.1", -5);
-    hold("gone", "10.7.0.1", 5000);
+    replicateEntry("T", "10.7.0.1", -5);
+    replicateEntry("gone", "10.7.0.1", 5000);
 
     ScopeReport report = write(following, "T");
 
@@ -238,7 +249,7 @@ class RealTablesTest extends RealTablesFixture {
 
   /** Since Linux 6.11 a rule may count so far. */
   @Test
-  void ofMoreHitsThanARecordHoldsTheNewestAreKeptAndThatIsSaid() throws Exception {
+  void keepsNewestHitsAndWarnsWhenRowExceedsRecordLimit() throws Exception {
     try {
       leader.run(
           "bash", "-c", "iptables-legacy -A INPUT -m recent --rcheck --hitcount 5000 --name LONG");
@@ -249,9 +260,9 @@ class RealTablesTest extends RealTablesFixture {
     leader.run("bash", "-c", "for i in {1..5000}; do echo +198.51.100.7 >$0; done", path);
     leading.source().start(cluster);
 
-    await().until(() -> held("LONG", "198.51.100.7") != null);
-    assertThat(held("LONG", "198.51.100.7").stamps()).isEqualTo(RecentEntry.MAX_STAMPS);
-    long age = System.currentTimeMillis() - held("LONG", "198.51.100.7").lastSeenMs();
+    await().until(() -> replicatedEntry("LONG", "198.51.100.7") != null);
+    assertThat(replicatedEntry("LONG", "198.51.100.7").stamps()).isEqualTo(RecentEntry.MAX_STAMPS);
+    long age = System.currentTimeMillis() - replicatedEntry("LONG", "198.51.100.7").lastSeenMs();
     assertThat(age).as("the newest are kept").isBetween(0L, 60_000L);
     await()
         .until(

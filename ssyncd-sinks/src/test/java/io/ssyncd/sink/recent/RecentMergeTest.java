@@ -30,14 +30,14 @@ class RecentMergeTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     for (String name : MergingCluster.MEMBERS) {
       NetworkNamespace host = NetworkNamespace.create();
       hosts.put(name, host);
       for (String client : CLIENTS) {
-        host.address(client);
+        host.addAddress(client);
       }
-      host.recentTable("T", false);
+      host.createRecentTable("T", false);
     }
     cluster =
         new MergingCluster(
@@ -63,23 +63,25 @@ class RecentMergeTest {
   }
 
   @Test
-  void packetsOnTheOldLeaderReachTheNewOneButWritesAndDeletionsDoNot() throws Exception {
-    hosts.get("a").packets(CLIENTS.get(0), 1);
+  void mergesFollowerTrafficButNotSinkWritesOrDeletions() throws Exception {
+    hosts.get("a").sendPackets(CLIENTS.get(0), 1);
     until("c has the first client", () -> has("c", CLIENTS.get(0)));
     cluster.electWithoutVip("b");
-    hosts.get("a").packets(CLIENTS.get(1), 1);
+    hosts.get("a").sendPackets(CLIENTS.get(1), 1);
     until("the leader without the VIP has it", () -> has("b", CLIENTS.get(1)));
     until("c has it", () -> has("c", CLIENTS.get(1)));
 
-    cluster.vipOn("b", "c");
+    cluster.assignVipTo("b", "c");
     Files.writeString(RealTablesFixture.table(hosts.get("c"), "T"), "-" + CLIENTS.get(0) + "\n");
-    hosts.get("c").packets(CLIENTS.get(2), 1);
+    hosts.get("c").sendPackets(CLIENTS.get(2), 1);
     until("the ingesting leader has it", () -> has("b", CLIENTS.get(2)));
-    until("c has counted it", () -> cluster.forwarded("c") > 0);
+    until("c has counted it", () -> cluster.forwardedRecordCount("c") > 0);
 
     assertThat(cluster.records("b"))
         .extracting(record -> ((RecentEntry) record).key().addressText())
         .containsExactlyInAnyOrderElementsOf(CLIENTS);
-    assertThat(cluster.forwarded("c")).as("rows that c's sink wrote are not forwarded").isOne();
+    assertThat(cluster.forwardedRecordCount("c"))
+        .as("rows that c's sink wrote are not forwarded")
+        .isOne();
   }
 }

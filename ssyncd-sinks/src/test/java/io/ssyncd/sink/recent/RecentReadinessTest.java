@@ -6,7 +6,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentKey;
-import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.source.recent.KernelTables;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +25,7 @@ class RecentReadinessTest extends RecentSinkFixture {
 
   @BeforeEach
   void createCheck() {
-    check = new RecentReadiness(tables, new Forwarding(sysctls), () -> nanos);
+    check = new RecentReadiness(tables, new IpForwardingSettings(sysctls), () -> nanos);
   }
 
   private void select(String... globs) {
@@ -40,8 +40,8 @@ class RecentReadinessTest extends RecentSinkFixture {
 
   @Test
   void aTableWithEntriesMustExist() throws IOException {
-    hold("T", v4(1), 0);
-    hold("U", v4(2), 0);
+    replicateEntry("T", v4(1), 0);
+    replicateEntry("U", v4(2), 0);
     assertThat(aSecondLater().impact()).isEqualTo(Impact.STATE_LOST);
     kernel.drop("T");
     assertThat(aSecondLater().impact()).isEqualTo(Impact.OUTAGE);
@@ -51,7 +51,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void withoutEntriesTheLossOfAllTablesCountsUntilAClear() throws IOException {
+  void lossOfAllTablesIsAnOutageUntilCleared() throws IOException {
     assertThat(aSecondLater()).isEqualTo(Readiness.READY);
     kernel.drop("T");
     assertThat(aSecondLater().impact()).isEqualTo(Impact.OUTAGE);
@@ -60,7 +60,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void aTableNamedInFullMustExistButAGlobMayWait() throws IOException {
+  void requiresTablesConfiguredByExactNameButNotByGlob() throws IOException {
     select("T", "later*");
     assertThat(aSecondLater()).isEqualTo(Readiness.READY);
     select("T", "U");
@@ -69,7 +69,7 @@ class RecentReadinessTest extends RecentSinkFixture {
 
   @Test
   void tablesThatAreLeftOutOrMigratedAreNoProblem() throws IOException {
-    hold("U", v4(1), 0);
+    replicateEntry("U", v4(1), 0);
     select("T");
     assertThat(aSecondLater().deliberate()).isTrue();
     select("*");
@@ -81,7 +81,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   @Test
   void aTableIsTooSmallIfTheLeaderKeepsMoreEntries() throws IOException {
     for (int i = 0; i < 101; i++) {
-      hold("T", v4(i), i);
+      replicateEntry("T", v4(i), i);
     }
     aSecondLater();
     aSecondLater();
@@ -93,7 +93,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   @Test
   void aTableThatOverflowsOnTheLeaderTooIsReady() throws IOException {
     for (int i = 0; i < 2000; i++) {
-      hold("T", v4(i), 2000 - i);
+      replicateEntry("T", v4(i), 2000 - i);
       if (i >= 150) { // The leader replicates each eviction a little late.
         cluster.apply(new Mutation.Delete(new RecentKey("T", v4(i - 150).toBytes())));
       }
@@ -104,7 +104,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void aHostWithAFarmsTablesReportsWhetherItForwards() throws IOException {
+  void reportsIpForwardingOnlyOnHostWithFarmTables() throws IOException {
     String part = "IPv4 forwarding (net.ipv4.ip_forward)";
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");

@@ -34,14 +34,14 @@ abstract class RecentSinkFixture {
     Files.createDirectory(module.resolve("parameters"));
     Files.writeString(module.resolve("parameters/ip_list_tot"), "100\n");
     Files.writeString(module.resolve("parameters/ip_pkt_list_tot"), "0\n");
-    kernel(Command.STOCK, List.of());
+    kernel(RecentWriteFormat.STOCK, List.of());
   }
 
-  void kernel(Command understands, List<TablePolicy> policies) throws IOException {
+  void kernel(RecentWriteFormat understands, List<TablePolicy> policies) throws IOException {
     kernel = new FakeKernel(understands);
     kernel.table("ssyncd");
     kernel.table("T");
-    if (understands == Command.RESTORE) {
+    if (understands == RecentWriteFormat.RESTORE) {
       Files.writeString(module.resolve("version"), "ssyncd-restore-1\n");
     }
     RecentConfig config =
@@ -62,7 +62,7 @@ abstract class RecentSinkFixture {
     return new RecentAddress(true, 0xfd00L << 48, host);
   }
 
-  RecentEntry hold(String table, RecentAddress address, long... agesMs) {
+  RecentEntry replicateEntry(String table, RecentAddress address, long... agesMs) {
     long[] stamps = LongStream.of(agesMs).map(age -> now - age).toArray();
     RecentEntry entry = new RecentEntry(new RecentKey(table, address.toBytes()), 63, stamps);
     cluster.apply(new Mutation.Put(entry));
@@ -80,7 +80,7 @@ abstract class RecentSinkFixture {
         new WriteOrder(cluster.table(), Set.of(), dryRun, false, WriteOrder.Fence.NONE));
   }
 
-  ScopeReport writeT() throws Exception {
+  ScopeReport writeTableT() throws Exception {
     return write().stream().filter(r -> r.scope().name().equals("T")).findFirst().orElseThrow();
   }
 

@@ -28,19 +28,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class RecentSinkTest extends RecentSinkFixture {
   @Test
-  void aTableThatIsMadeAnewWhileItIsReadIsWrittenOnceMore() throws Exception {
-    hold("T", v4(1), 500);
+  void retriesWriteWhenTableIsRecreatedDuringRead() throws Exception {
+    replicateEntry("T", v4(1), 500);
     kernel.failing.put("T", 1);
 
-    assertThat(writeT().applied()).isEqualTo(1);
+    assertThat(writeTableT().applied()).isEqualTo(1);
   }
 
   /** All tables behind it were left unwritten. */
   @Test
-  void aTableThatCannotBeReadIsNamedAndKeepsNoOtherFromBeingWritten() throws Exception {
+  void reportsUnreadableTableAndStillWritesOthers() throws Exception {
     kernel.table("U");
-    hold("T", v4(1), 500);
-    hold("U", v4(2), 500);
+    replicateEntry("T", v4(1), 500);
+    replicateEntry("U", v4(2), 500);
     kernel.failing.put("T", 2);
 
     assertThatThrownBy(this::write)
@@ -51,12 +51,12 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void aStockKernelIsGivenEachEntryOnceOldestFirst() throws Exception {
-    hold("T", v4(2), 3000, 2000, 1000);
-    hold("T", v4(1), 500);
-    hold("T", v6(3), 60_000);
+  void writesEachEntryOnceOldestFirstOnStockKernel() throws Exception {
+    replicateEntry("T", v4(2), 3000, 2000, 1000);
+    replicateEntry("T", v4(1), 500);
+    replicateEntry("T", v6(3), 60_000);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(commands())
         .containsExactly("+fd00:0000:0000:0000:0000:0000:0000:0003", "+10.0.0.2", "+10.0.0.1");
@@ -68,10 +68,10 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void aSecondWriteChangesNothing() throws Exception {
-    hold("T", v4(1), 5000);
-    hold("T", v6(1), 5000);
-    writeT();
-    ScopeReport again = writeT();
+    replicateEntry("T", v4(1), 5000);
+    replicateEntry("T", v6(1), 5000);
+    writeTableT();
+    ScopeReport again = writeTableT();
 
     assertThat(commands()).isEmpty();
     assertThat(again.unchanged()).isEqualTo(2);
@@ -79,9 +79,9 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void aRoutineWriteOfOneTableKeepsTheWarningsOfTheOthers() throws Exception {
-    hold("T", v4(1), 5000);
-    hold("NoRule", v4(1), 5000);
+  void standbySyncOfOneTableKeepsWarningsOfOthers() throws Exception {
+    replicateEntry("T", v4(1), 5000);
+    replicateEntry("NoRule", v4(1), 5000);
     write();
     assertThat(sink.warnings()).extracting(w -> w.code()).containsExactly("table-missing");
 
@@ -98,8 +98,8 @@ class RecentSinkTest extends RecentSinkFixture {
   /** A follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void whatWasWrongWithATableIsOverWhenItIsThereOrCleared(boolean cleared) throws Exception {
-    hold("NoRule", v4(1), 5000);
+  void missingTableWarningEndsWhenTableAppearsOrIsCleared(boolean cleared) throws Exception {
+    replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
     assertThat(missing.complete()).isFalse();
     assertThat(sink.isOver(missing)).isFalse();
@@ -115,13 +115,13 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void anOlderRowIsWrittenAndANewerOneStays() throws Exception {
-    hold("T", v4(1), 5000);
-    hold("T", v4(2), 5000);
+  void overwritesOlderRowAndKeepsNewerRow() throws Exception {
+    replicateEntry("T", v4(1), 5000);
+    replicateEntry("T", v4(2), 5000);
     kernel.packet("T", v4(1), 10 * FakeKernel.HZ);
     kernel.packet("T", v4(2), FakeKernel.HZ);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(commands()).containsExactly("+10.0.0.1");
     assertThat(report.applied()).isEqualTo(1);
@@ -129,38 +129,39 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void hitsAreReplayedOnlyWhereAPolicySaysSo() throws Exception {
+  void replaysAllHitsWithReplayPolicy() throws Exception {
     kernel(
-        Command.STOCK, List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
-    hold("T", v4(1), 3000, 2000, 1000);
+        RecentWriteFormat.STOCK,
+        List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
+    replicateEntry("T", v4(1), 3000, 2000, 1000);
 
-    assertThat(writeT().applied()).isEqualTo(1);
+    assertThat(writeTableT().applied()).isEqualTo(1);
     assertThat(commands()).containsExactly("+10.0.0.1", "+10.0.0.1", "+10.0.0.1");
   }
 
   @Test
-  void whatOutlivedTheKnownPersistenceIsRefused() throws Exception {
+  void refusesEntriesOlderThanConfiguredPersistence() throws Exception {
     kernel(
-        Command.STOCK,
+        RecentWriteFormat.STOCK,
         List.of(
             new TablePolicy("T", Optional.of(Duration.ofMinutes(1)), TablePolicy.Hits.PRESENCE)));
-    hold("T", v4(1), 59_000);
-    hold("T", v4(2), 61_000);
+    replicateEntry("T", v4(1), 59_000);
+    replicateEntry("T", v4(2), 61_000);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(commands()).containsExactly("+10.0.0.1");
     assertThat(report.reasons()).containsEntry(Reason.EXPIRED, 1L);
   }
 
   @Test
-  void ofSiblingsTheOneThatSawTheClientLastGetsIt() throws Exception {
+  void writesClientOnlyToBackendTableThatSawItLast() throws Exception {
     kernel.table("_web_0x200_sessions");
     kernel.table("_web_0x201_sessions");
     kernel.table("_mail_0x200_sessions");
-    hold("_web_0x200_sessions", v4(1), 9000);
-    hold("_web_0x201_sessions", v4(1), 1000);
-    hold("_mail_0x200_sessions", v4(1), 20_000);
+    replicateEntry("_web_0x200_sessions", v4(1), 9000);
+    replicateEntry("_web_0x201_sessions", v4(1), 1000);
+    replicateEntry("_mail_0x200_sessions", v4(1), 20_000);
 
     List<ScopeReport> reports = write();
 
@@ -171,7 +172,7 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(reports)
         .anyMatch(r -> r.notes().stream().anyMatch(n -> n.contains("moved to another backend")));
 
-    hold("_web_0x200_sessions", v4(1), 0);
+    replicateEntry("_web_0x200_sessions", v4(1), 0);
     tables.clock().moment();
     write();
     assertThat(kernel.rows("_web_0x200_sessions")).hasSize(1);
@@ -187,9 +188,9 @@ class RecentSinkTest extends RecentSinkFixture {
     kernel.table("_web_0x201_sessions");
     kernel.packet("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
     kernel.packet("_web_0x200_sessions", v4(2), FakeKernel.HZ);
-    hold("_web_0x200_sessions", v4(3), 5000);
-    hold("_web_0x201_sessions", v4(1), 5000);
-    hold("_web_0x201_sessions", v4(2), 5000);
+    replicateEntry("_web_0x200_sessions", v4(3), 5000);
+    replicateEntry("_web_0x201_sessions", v4(1), 5000);
+    replicateEntry("_web_0x201_sessions", v4(2), 5000);
 
     write();
 
@@ -205,8 +206,8 @@ class RecentSinkTest extends RecentSinkFixture {
     kernel.table("_web_0x200_sessions");
     kernel.table("_web_0x201_sessions");
     kernel.packet("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
-    hold("_web_0x200_sessions", v4(1), 10_000);
-    hold("_web_0x201_sessions", v4(1), 5000);
+    replicateEntry("_web_0x200_sessions", v4(1), 10_000);
+    replicateEntry("_web_0x201_sessions", v4(1), 5000);
 
     Set<Scope> changed = Set.of(Scope.table("_web_0x201_sessions"));
     sink.write(new WriteOrder(cluster.table(), changed, false, false, WriteOrder.Fence.NONE, true));
@@ -216,9 +217,9 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void missingTablesAreNamed() throws Exception {
-    hold("gone", v4(1), 1000);
-    hold("gone", v4(2), 1000);
+  void reportsMissingTables() throws Exception {
+    replicateEntry("gone", v4(1), 1000);
+    replicateEntry("gone", v4(2), 1000);
 
     ScopeReport report = write().get(1);
 
@@ -232,9 +233,9 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void whatAnotherKindTakesInIsNotMissing() throws Exception {
-    hold("gone", v4(1), 1000);
-    hold("lost", v4(1), 1000);
+  void tableMigratedToNftablesIsNotReportedMissing() throws Exception {
+    replicateEntry("gone", v4(1), 1000);
+    replicateEntry("lost", v4(1), 1000);
     tables.takenInElsewhere(Scope.table("gone")::equals);
 
     List<ScopeReport> reports = write();
@@ -249,8 +250,8 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void packetsDuringAWriteAreNoMismatch() throws Exception {
-    kernel(Command.RESTORE, List.of());
-    hold("T", v4(1), 2000, 1000);
+    kernel(RecentWriteFormat.RESTORE, List.of());
+    replicateEntry("T", v4(1), 2000, 1000);
     kernel.afterWrite =
         (table, text) -> {
           if (table.equals("T")) {
@@ -258,7 +259,7 @@ class RecentSinkTest extends RecentSinkFixture {
           }
         };
 
-    assertThat(writeT().applied()).isEqualTo(1);
+    assertThat(writeTableT().applied()).isEqualTo(1);
     assertThat(kernel.rows("T").get(v4(1)).stamps).hasSize(3);
     assertThat(tables.table("T").known(v4(1)).stamps())
         .as("the packet is news for the source")
@@ -266,11 +267,11 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void anEntryThatIsNotThereAfterwardsIsAMismatch() throws Exception {
-    hold("T", v4(1), 1000);
+  void reportsMismatchWhenEntryIsMissingAfterWrite() throws Exception {
+    replicateEntry("T", v4(1), 1000);
     kernel.afterWrite = (table, text) -> kernel.rows("T").clear();
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied()).isZero();
     assertThat(report.mismatched()).isEqualTo(1);
@@ -278,7 +279,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void aDryRunWritesNothing() throws Exception {
-    hold("T", v4(1), 1000);
+    replicateEntry("T", v4(1), 1000);
     kernel.packet("T", v4(2), 7);
 
     ScopeReport report = write(true).get(0);
@@ -290,11 +291,11 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void aFenceThatFallsEndsTheWrite() throws Exception {
+  void fencingStopsWriteAndReportsProgress() throws Exception {
     Files.writeString(module.resolve("parameters/ip_list_tot"), "5000\n");
-    kernel.room = 5000;
+    kernel.capacity = 5000;
     for (int i = 0; i < 2000; i++) {
-      hold("T", v4(i), 1000);
+      replicateEntry("T", v4(i), 1000);
     }
     AtomicInteger asked = new AtomicInteger();
     WriteOrder order =
@@ -308,10 +309,10 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void onlyWhatIsOrderedIsWritten() throws Exception {
+  void writesOnlyRequestedTables() throws Exception {
     kernel.table("U");
-    hold("T", v4(1), 1000);
-    hold("U", v4(1), 1000);
+    replicateEntry("T", v4(1), 1000);
+    replicateEntry("U", v4(1), 1000);
 
     List<ScopeReport> reports =
         sink.write(
@@ -324,12 +325,12 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void withoutAClockPresenceAloneIsWrittenAndTheReportSaysWhy() throws Exception {
+  void writesOnlyMissingAddressesWithoutJiffiesClock() throws Exception {
     RecentConfig config =
         RecentConfig.defaults().withModuleDir(module).withTimerList(module.resolve("none"));
     sink = new RecentSink(new KernelTables(config, kernel));
-    hold("T", v4(1), 1000);
-    hold("T", v4(2), 1000);
+    replicateEntry("T", v4(1), 1000);
+    replicateEntry("T", v4(2), 1000);
     kernel.packet("T", v4(2), 60L * FakeKernel.HZ);
 
     ScopeReport report =
@@ -344,9 +345,9 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void defect5NoJiffiesAreInTheCluster() throws Exception {
-    RecentEntry entry = hold("T", v4(1), 1000);
-    writeT();
+  void writeLeavesReplicatedWallClockTimestampsUnchanged() throws Exception {
+    RecentEntry entry = replicateEntry("T", v4(1), 1000);
+    writeTableT();
     assertThat(cluster.table().records(Scope.table("T"))).containsExactly(entry);
     assertThat(entry.key().address()).isEqualTo(Bytes.of(new byte[] {10, 0, 0, 1}));
     assertThat(tables.clock().width()).isEqualTo(JiffiesWidth.ofThisKernel());

@@ -15,47 +15,49 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** What people and their firewalls do to real tables: take rows out, load the rules anew. */
 class ReloadedRulesTest extends RealTablesFixture {
   @Test
-  void aTableThatAReloadOfTheRulesMadeAnewIsWrittenBackAndDeletesNothing() throws Exception {
-    leader.packets(FIRST, 2);
-    leader.packets(SECOND, 2);
+  void restoresTableRecreatedByRuleReloadWithoutDeletingEntries() throws Exception {
+    leader.sendPackets(FIRST, 2);
+    leader.sendPackets(SECOND, 2);
     leading.source().start(cluster);
-    await().until(() -> held("T", FIRST) != null && held("T", SECOND) != null);
-    cluster.forget();
+    await()
+        .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);
+    cluster.clearOfferedMutations();
 
     leader.run(
         "bash",
         "-c",
         "iptables-legacy-save > $0; iptables-legacy -F; iptables-legacy-restore < $0",
         rules.resolve("saved").toString());
-    await().until(() -> cluster.replacements() == 1);
+    await().until(() -> cluster.replacementCount() == 1);
     leading.source().stop();
     write(leading, "T");
     leading.source().start(cluster);
-    lookedAt();
+    awaitFullPoll();
 
     assertThat(rows(leader, "T")).hasSize(2);
-    assertThat(cluster.offered()).noneMatch(mutation -> mutation instanceof Mutation.Delete);
-    assertThat(held("T", FIRST).stamps()).isEqualTo(2);
+    assertThat(cluster.offeredMutations())
+        .noneMatch(mutation -> mutation instanceof Mutation.Delete);
+    assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(2);
   }
 
   /** The kernel counts the rules that name a table: new ones come before the old ones go. */
   @Test
-  void rulesThatAreRestoredAsTheyWereKeepTheTable() throws Exception {
-    leader.packets(FIRST, 2);
+  void restoringIdenticalRulesKeepsTheTable() throws Exception {
+    leader.sendPackets(FIRST, 2);
     leading.source().start(cluster);
-    await().until(() -> held("T", FIRST) != null);
-    cluster.forget();
+    await().until(() -> replicatedEntry("T", FIRST) != null);
+    cluster.clearOfferedMutations();
 
     leader.run(
         "bash",
         "-c",
         "iptables-legacy-save > $0; iptables-legacy-restore < $0",
         rules.resolve("saved").toString());
-    lookedAt();
+    awaitFullPoll();
 
     assertThat(rows(leader, "T")).hasSize(2);
-    assertThat(cluster.replacements()).isZero();
-    assertThat(cluster.offered()).allMatch(mutation -> put(mutation, SECOND));
+    assertThat(cluster.replacementCount()).isZero();
+    assertThat(cluster.offeredMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
   }
 
   /**
@@ -63,29 +65,34 @@ class ReloadedRulesTest extends RealTablesFixture {
    */
   @ParameterizedTest
   @ValueSource(strings = {"echo -198.51.100.7 >$0; echo -198.51.100.8 >$0", "echo / >$0"})
-  void whatIsTakenOutByHandLeavesTheClusterThoughNothingIsLeft(String command) throws Exception {
-    leader.run("bash", "-c", "echo +198.51.100.7 >$0; echo +198.51.100.8 >$0", "" + t(leader));
+  void replicatesManualDeletionsThatEmptyTheTable(String command) throws Exception {
+    leader.run(
+        "bash", "-c", "echo +198.51.100.7 >$0; echo +198.51.100.8 >$0", "" + pathOfTableT(leader));
     leading.source().start(cluster);
-    await().until(() -> held("T", "198.51.100.7") != null && held("T", "198.51.100.8") != null);
+    await()
+        .until(
+            () ->
+                replicatedEntry("T", "198.51.100.7") != null
+                    && replicatedEntry("T", "198.51.100.8") != null);
 
-    leader.run("bash", "-c", command, "" + t(leader));
+    leader.run("bash", "-c", command, "" + pathOfTableT(leader));
     await().until(() -> cluster.table().count(Kind.RECENT) == 0);
-    lookedAt();
+    awaitFullPoll();
 
     assertThat(rows(leader, "T")).hasSize(1);
-    assertThat(cluster.replacements()).isZero();
+    assertThat(cluster.replacementCount()).isZero();
     assertThat(leading.source().status().warnings()).isEmpty();
   }
 
-  private static Path t(NetworkNamespace namespace) {
+  private static Path pathOfTableT(NetworkNamespace namespace) {
     return table(namespace, "T");
   }
 
   @Test
-  void aRuleThatIsTakenAwayAndPutBackLosesNothing() throws Exception {
-    leader.packets(FIRST, 1);
+  void removingAndReaddingRuleLosesNoEntries() throws Exception {
+    leader.sendPackets(FIRST, 1);
     leading.source().start(cluster);
-    await().until(() -> held("T", FIRST) != null);
+    await().until(() -> replicatedEntry("T", FIRST) != null);
 
     leader.dropRecentTable("T", false);
     await()
@@ -95,24 +102,25 @@ class ReloadedRulesTest extends RealTablesFixture {
                     .anyMatch(
                         w -> w.code().equals("table-missing") && w.text().contains("table T ")));
     assertThat(write(leading, "T").reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
-    leader.recentTable("T", false);
-    await().until(() -> cluster.replacements() == 1);
+    leader.createRecentTable("T", false);
+    await().until(() -> cluster.replacementCount() == 1);
     leading.source().stop();
 
     assertThat(write(leading, "T").applied()).isEqualTo(1);
-    assertThat(held("T", FIRST)).isNotNull();
+    assertThat(replicatedEntry("T", FIRST)).isNotNull();
   }
 
   @Test
-  void anEntryThatIsRemovedByHandIsDeleted() throws Exception {
-    leader.packets(FIRST, 1);
-    leader.packets(SECOND, 1);
+  void replicatesManualDeletionOfEntry() throws Exception {
+    leader.sendPackets(FIRST, 1);
+    leader.sendPackets(SECOND, 1);
     leading.source().start(cluster);
-    await().until(() -> held("T", FIRST) != null && held("T", SECOND) != null);
+    await()
+        .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);
 
     leader.run("bash", "-c", "echo -" + FIRST + " > " + table(leader, "T"));
-    await().until(() -> held("T", FIRST) == null);
-    assertThat(held("T", SECOND)).isNotNull();
-    assertThat(cluster.replacements()).isZero();
+    await().until(() -> replicatedEntry("T", FIRST) == null);
+    assertThat(replicatedEntry("T", SECOND)).isNotNull();
+    assertThat(cluster.replacementCount()).isZero();
   }
 }

@@ -9,12 +9,12 @@ import org.junit.jupiter.api.Test;
 /** What the kernel module of ours keeps, and which of its releases is there. */
 class RestoreCommandTest extends RecentSinkFixture {
   @Test
-  void theRestoreCommandKeepsEverything() throws Exception {
-    kernel(Command.RESTORE, List.of());
-    hold("T", v4(1), 90_000, 60_000, 30_000);
-    hold("T", v6(2), 86_400_000);
+  void restoreCommandPreservesTtlAndTimestamps() throws Exception {
+    kernel(RecentWriteFormat.RESTORE, List.of());
+    replicateEntry("T", v4(1), 90_000, 60_000, 30_000);
+    replicateEntry("T", v6(2), 86_400_000);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.notes()).isEmpty();
@@ -25,30 +25,30 @@ class RestoreCommandTest extends RecentSinkFixture {
     assertThat(row.stamps.get(2)).isBetween(expected - 5, expected + 5);
     assertThat(row.stamps.get(2) - row.stamps.get(1))
         .isBetween(30L * FakeKernel.HZ - 1, 30L * FakeKernel.HZ + 1);
-    assertThat(writeT().unchanged()).isEqualTo(2);
+    assertThat(writeTableT().unchanged()).isEqualTo(2);
   }
 
   @Test
-  void defect7AShortWriteIsGoneOnWith() throws Exception {
-    kernel(Command.RESTORE, List.of());
+  void continuesAfterShortWrite() throws Exception {
+    kernel(RecentWriteFormat.RESTORE, List.of());
     kernel.linesPerWrite = 7;
     for (int i = 0; i < 50; i++) {
-      hold("T", v4(i), 1000 + i);
+      replicateEntry("T", v4(i), 1000 + i);
     }
 
-    assertThat(writeT().applied()).isEqualTo(50);
+    assertThat(writeTableT().applied()).isEqualTo(50);
     assertThat(kernel.rows("T")).hasSize(50);
   }
 
   @Test
-  void aLineThatTheKernelRefusesIsReportedAndTheOthersGoIn() throws Exception {
-    kernel(Command.RESTORE, List.of());
+  void reportsRefusedLineAndWritesTheRest() throws Exception {
+    kernel(RecentWriteFormat.RESTORE, List.of());
     for (int i = 0; i < 50; i++) {
-      hold("T", v4(i), 1000 + i);
+      replicateEntry("T", v4(i), 1000 + i);
     }
     kernel.refused = v4(20);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied()).isEqualTo(49);
     assertThat(report.mismatched()).isEqualTo(1);
@@ -57,14 +57,14 @@ class RestoreCommandTest extends RecentSinkFixture {
   }
 
   @Test
-  void theOlderRestoreCommandIsFoundByTryingIt() throws Exception {
-    kernel(Command.LEGACY, List.of());
-    hold("T", v4(1), 3000, 1000);
-    hold("T", v4(2), 3000, 2000);
-    hold("T", v6(3), 3000);
+  void detectsLegacyRestoreCommandByProbing() throws Exception {
+    kernel(RecentWriteFormat.LEGACY, List.of());
+    replicateEntry("T", v4(1), 3000, 1000);
+    replicateEntry("T", v4(2), 3000, 2000);
+    replicateEntry("T", v6(3), 3000);
     kernel.packet("T", v4(2), 60L * FakeKernel.HZ);
 
-    ScopeReport report = writeT();
+    ScopeReport report = writeTableT();
 
     assertThat(report.applied() + report.unchanged()).isEqualTo(3);
     assertThat(report.mismatched()).isZero();

@@ -77,21 +77,21 @@ final class LegacyNatTable {
     }
     int fd = LIBC.socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-      throw failure();
+      throw lastErrorAsException();
     }
     try {
       for (int attempt = 1; ; attempt++) {
-        ByteBuffer info = request(INFO_BYTES);
-        if (!get(fd, IPT_SO_GET_INFO, info)) {
-          throw failure();
+        ByteBuffer info = newRequestBuffer(INFO_BYTES);
+        if (!tryGetSocketOption(fd, IPT_SO_GET_INFO, info)) {
+          throw lastErrorAsException();
         }
         int size = info.getInt(INFO_SIZE);
-        ByteBuffer entries = request(FIRST_ENTRY + size).putInt(ENTRIES_SIZE, size);
-        if (get(fd, IPT_SO_GET_ENTRIES, entries)) {
+        ByteBuffer entries = newRequestBuffer(FIRST_ENTRY + size).putInt(ENTRIES_SIZE, size);
+        if (tryGetSocketOption(fd, IPT_SO_GET_ENTRIES, entries)) {
           return parse(entries);
         }
         if (attempt == ATTEMPTS) {
-          throw failure();
+          throw lastErrorAsException();
         }
       }
     } finally {
@@ -99,18 +99,18 @@ final class LegacyNatTable {
     }
   }
 
-  private static ByteBuffer request(int bytes) {
+  private static ByteBuffer newRequestBuffer(int bytes) {
     return ByteBuffer.allocate(bytes)
         .order(ByteOrder.nativeOrder())
         .put(0, TABLE.getBytes(StandardCharsets.US_ASCII));
   }
 
-  private static boolean get(int fd, int option, ByteBuffer value) {
+  private static boolean tryGetSocketOption(int fd, int option, ByteBuffer value) {
     int[] length = {value.capacity()};
     return LIBC.getsockopt(fd, IPPROTO_IP, option, value.array(), length) == 0;
   }
 
-  private static IOException failure() {
+  private static IOException lastErrorAsException() {
     Errno error = Errno.valueOf(LastError.getLastError(Runtime.getRuntime(LIBC)));
     return new IOException("cannot read the nat table of iptables-legacy: " + error.description());
   }

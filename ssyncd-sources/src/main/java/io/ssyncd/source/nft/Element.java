@@ -16,14 +16,14 @@ public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
    *
    * @return 0 to use the map's default, or a negative value if the element has expired
    */
-  long leftMs(MapShape map, long nowMs) {
+  long remainingMs(MapShape map, long nowMs) {
     if (endMs == 0) {
       return 0;
     }
     // The kernel rejects a lifetime above the timeout, which could result from a backward clock
     // step.
-    long most = timeoutMs > 0 ? timeoutMs : map.timeoutMs();
+    long maxMs = timeoutMs > 0 ? timeoutMs : map.timeoutMs();
     long left = endMs - nowMs;
-    return left <= 0 ? -1 : most > 0 ? Math.min(left, most) : left;
+    return left <= 0 ? -1 : maxMs > 0 ? Math.min(left, maxMs) : left;
   }
 }

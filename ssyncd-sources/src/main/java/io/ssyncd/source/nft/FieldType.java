@@ -24,7 +24,7 @@ public enum FieldType {
   MARK(19, 4);
 
   /** The prefix of an IPv4-mapped IPv6 address. */
-  private static final String MAPPED = "::ffff:";
+  private static final String IPV4_MAPPED_PREFIX = "::ffff:";
 
   private static final Pattern V6 = Pattern.compile("[0-9a-fA-F]*:[0-9a-fA-F:.]*");
 
@@ -52,20 +52,20 @@ public enum FieldType {
   }
 
   /** Formats a value of this type in nft syntax. */
-  String text(byte[] value) {
+  String format(byte[] value) {
     return switch (this) {
-      case IPV4_ADDR, IPV6_ADDR -> address(value);
+      case IPV4_ADDR, IPV6_ADDR -> formatAddress(value);
       case ETHER_ADDR -> HexFormat.ofDelimiter(":").formatHex(value);
       case INET_PROTO, INET_SERVICE -> new BigInteger(1, value).toString();
       case MARK -> "0x" + new BigInteger(1, value).toString(16);
     };
   }
 
-  private static String address(byte[] value) {
+  private static String formatAddress(byte[] value) {
     try {
       InetAddress address = InetAddress.getByAddress(value);
       boolean mapped = address.getAddress().length < value.length;
-      return (mapped ? MAPPED : "") + address.getHostAddress();
+      return (mapped ? IPV4_MAPPED_PREFIX : "") + address.getHostAddress();
     } catch (UnknownHostException e) {
       throw new IllegalStateException(
           "an IP address must have 4 or 16 bytes, not " + value.length, e);
@@ -76,21 +76,23 @@ public enum FieldType {
    * Parses a numeric value in nft syntax. Returns empty if the text is invalid or is a symbolic
    * name.
    */
-  Optional<byte[]> value(String text) {
+  Optional<byte[]> parse(String text) {
     try {
       return switch (this) {
-        case IPV4_ADDR -> Optional.of(numbers(text, "\\.", 10)).filter(value -> value.length == 4);
-        case IPV6_ADDR -> v6(text);
-        case ETHER_ADDR -> Optional.of(numbers(text, ":", 16)).filter(value -> value.length == 6);
-        case INET_PROTO, INET_SERVICE, MARK -> number(Long.decode(text));
+        case IPV4_ADDR ->
+            Optional.of(parseOctets(text, "\\.", 10)).filter(value -> value.length == 4);
+        case IPV6_ADDR -> parseIpv6(text);
+        case ETHER_ADDR ->
+            Optional.of(parseOctets(text, ":", 16)).filter(value -> value.length == 6);
+        case INET_PROTO, INET_SERVICE, MARK -> encodeNumber(Long.decode(text));
       };
     } catch (NumberFormatException e) {
       return Optional.empty();
     }
   }
 
-  private static byte[] numbers(String text, String between, int radix) {
-    String[] parts = text.split(between, -1);
+  private static byte[] parseOctets(String text, String separator, int radix) {
+    String[] parts = text.split(separator, -1);
     byte[] value = new byte[parts.length];
     for (int i = 0; i < parts.length; i++) {
       int number = Integer.parseInt(parts[i], radix);
@@ -102,7 +104,7 @@ public enum FieldType {
     return value;
   }
 
-  private static Optional<byte[]> v6(String text) {
+  private static Optional<byte[]> parseIpv6(String text) {
     if (!V6.matcher(text).matches()) {
       return Optional.empty(); // Return early, so that a host name never causes a DNS lookup.
     }
@@ -121,7 +123,7 @@ public enum FieldType {
     }
   }
 
-  private Optional<byte[]> number(long number) {
+  private Optional<byte[]> encodeNumber(long number) {
     byte[] all = ByteBuffer.allocate(Long.BYTES).putLong(number).array();
     return number >>> Byte.SIZE * bytes == 0
         ? Optional.of(Arrays.copyOfRange(all, all.length - bytes, all.length))
@@ -129,7 +131,7 @@ public enum FieldType {
   }
 
   /** Returns the type with the given code, or empty if the type is unsupported. */
-  static Optional<FieldType> of(int code) {
+  static Optional<FieldType> fromCode(int code) {
     return Arrays.stream(values()).filter(type -> type.code == code).findFirst();
   }
 }

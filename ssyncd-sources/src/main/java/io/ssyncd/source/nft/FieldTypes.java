@@ -32,9 +32,9 @@ public record FieldTypes(List<FieldType> fields) {
   private static final int CODE_MASK = (1 << CODE_BITS) - 1;
 
   /** Decoded types by code. They are cached because a million records share only a few types. */
-  private static final Map<Integer, FieldTypes> MET = new ConcurrentHashMap<>();
+  private static final Map<Integer, FieldTypes> CACHE = new ConcurrentHashMap<>();
 
-  private static final int MOST_MET = 1_000;
+  private static final int MAX_CACHED = 1_000;
 
   public FieldTypes {
     fields = List.copyOf(fields);
@@ -42,21 +42,21 @@ public record FieldTypes(List<FieldType> fields) {
 
   /** Decodes the type code of a map declaration. Returns empty if a field type is unsupported. */
   public static Optional<FieldTypes> of(int code) {
-    FieldTypes met = MET.get(code);
-    if (met != null) {
-      return Optional.of(met);
+    FieldTypes cached = CACHE.get(code);
+    if (cached != null) {
+      return Optional.of(cached);
     }
-    Optional<FieldTypes> read = read(code);
-    if (read.isPresent() && MET.size() < MOST_MET) {
-      MET.put(code, read.get());
+    Optional<FieldTypes> read = decode(code);
+    if (read.isPresent() && CACHE.size() < MAX_CACHED) {
+      CACHE.put(code, read.get());
     }
     return read;
   }
 
-  private static Optional<FieldTypes> read(int code) {
+  private static Optional<FieldTypes> decode(int code) {
     List<FieldType> fields = new ArrayList<>();
     for (int rest = code; rest != 0; rest >>>= CODE_BITS) {
-      Optional<FieldType> field = FieldType.of(rest & CODE_MASK);
+      Optional<FieldType> field = FieldType.fromCode(rest & CODE_MASK);
       if (field.isEmpty()) {
         return Optional.empty();
       }
@@ -79,10 +79,10 @@ public record FieldTypes(List<FieldType> fields) {
   public int bytes() {
     return fields.size() == 1
         ? fields.get(0).bytes()
-        : fields.stream().mapToInt(FieldTypes::padded).sum();
+        : fields.stream().mapToInt(FieldTypes::paddedLength).sum();
   }
 
-  private static int padded(FieldType field) {
+  private static int paddedLength(FieldType field) {
     return field.bytes() + 3 & ~3;
   }
 
@@ -104,7 +104,7 @@ public record FieldTypes(List<FieldType> fields) {
           swapped[at + 3 - i] = low;
         }
       }
-      at += padded(field);
+      at += paddedLength(field);
     }
     return Bytes.of(swapped);
   }
@@ -121,8 +121,8 @@ public record FieldTypes(List<FieldType> fields) {
     List<String> texts = new ArrayList<>();
     int at = 0;
     for (FieldType field : fields) {
-      texts.add(field.text(Arrays.copyOfRange(all, at, at + field.bytes())));
-      at += padded(field);
+      texts.add(field.format(Arrays.copyOfRange(all, at, at + field.bytes())));
+      at += paddedLength(field);
     }
     return texts;
   }
@@ -140,7 +140,7 @@ public record FieldTypes(List<FieldType> fields) {
     ByteBuffer all = ByteBuffer.allocate(bytes());
     for (int i = 0; i < fields.size(); i++) {
       Optional<byte[]> value =
-          i < texts.size() ? fields.get(i).value(texts.get(i)) : Optional.empty();
+          i < texts.size() ? fields.get(i).parse(texts.get(i)) : Optional.empty();
       if (value.isEmpty()) {
         return Optional.empty();
       }

@@ -19,22 +19,26 @@ public record Flow(
   private static final int DESTINATION_PORT = 3;
 
   /** Parses a conntrack event ({@code enum ctattr_type} in nfnetlink_conntrack.h). */
-  static Flow read(Attributes event) {
-    Bytes[] ends = {Bytes.EMPTY, Bytes.EMPTY};
+  static Flow read(NetlinkAttributes event) {
+    Bytes[] addresses = {Bytes.EMPTY, Bytes.EMPTY};
     int[] numbers = new int[DESTINATION_PORT + 1];
-    Attributes tuple = event.find(TUPLE) ? event.inner() : event;
+    NetlinkAttributes tuple = event.find(TUPLE) ? event.nested() : event;
     while (tuple.next()) {
-      Attributes inner = tuple.inner();
+      NetlinkAttributes inner = tuple.nested();
       while (inner.next()) {
         if (tuple.type() == ADDRESSES) {
           // Source addresses have odd attribute types, for both IPv4 and IPv6.
-          ends[inner.type() + 1 & 1] = inner.bytes();
+          addresses[inner.type() + 1 & 1] = inner.bytes();
         } else if (tuple.type() == PROTOCOL && inner.type() < numbers.length) {
           numbers[inner.type()] = (int) inner.number();
         }
       }
     }
     return new Flow(
-        ends[0], ends[1], numbers[NUMBER], numbers[SOURCE_PORT], numbers[DESTINATION_PORT]);
+        addresses[0],
+        addresses[1],
+        numbers[NUMBER],
+        numbers[SOURCE_PORT],
+        numbers[DESTINATION_PORT]);
   }
 }

@@ -16,16 +16,17 @@ final class FlowKeys {
    * @return an empty set if the key cannot be derived from a connection, or uses the other address
    *     family
    */
-  static Set<Bytes> of(FieldTypes type, Flow flow) {
+  static Set<Bytes> candidateKeys(FieldTypes type, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();
-    add(type, flow, flow.sourcePort(), flow.destinationPort(), keys);
+    addCandidate(type, flow, flow.sourcePort(), flow.destinationPort(), keys);
     if (type.fields().contains(FieldType.INET_SERVICE)) {
-      add(type, flow, flow.destinationPort(), flow.sourcePort(), keys);
+      addCandidate(type, flow, flow.destinationPort(), flow.sourcePort(), keys);
     }
     return keys;
   }
 
-  private static void add(FieldTypes type, Flow flow, int port, int otherPort, Set<Bytes> to) {
+  private static void addCandidate(
+      FieldTypes type, Flow flow, int port, int otherPort, Set<Bytes> to) {
     ByteBuffer key = ByteBuffer.allocate(type.bytes());
     boolean client = true;
     int nextPort = port;

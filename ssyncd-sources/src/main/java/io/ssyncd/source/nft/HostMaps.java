@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /** Opens the nftables maps of this host. */
 public final class HostMaps {
-  private static final Optional<String> WITHOUT_NETLINK = tryNetlink();
+  private static final Optional<String> NETLINK_LOAD_ERROR = tryNetlink();
 
   private HostMaps() {}
 
@@ -15,7 +15,7 @@ public final class HostMaps {
    * @throws IOException if this process lacks permission, or the kernel has no nftables support
    */
   public static NftMaps open() throws IOException {
-    return WITHOUT_NETLINK.isEmpty() ? new NetlinkMaps() : new ProgramMaps();
+    return NETLINK_LOAD_ERROR.isEmpty() ? new NetlinkMaps() : new NftProgramMaps();
   }
 
   /**
@@ -23,7 +23,7 @@ public final class HostMaps {
    * nft program at ten times the CPU cost.
    */
   public static Optional<String> withoutNetlink() {
-    return WITHOUT_NETLINK;
+    return NETLINK_LOAD_ERROR;
   }
 
   /**
@@ -32,7 +32,7 @@ public final class HostMaps {
    */
   private static Optional<String> tryNetlink() {
     try {
-      Netlink.load();
+      NetlinkSocket.load();
       return Optional.empty();
     } catch (LinkageError e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();

@@ -18,10 +18,10 @@ public final class MapGlobs {
     this.globs = List.copyOf(globs);
     this.pattern =
         Pattern.compile(
-            globs.stream().map(MapGlobs::regex).collect(Collectors.joining("|")), Pattern.DOTALL);
+            globs.stream().map(MapGlobs::toRegex).collect(Collectors.joining("|")), Pattern.DOTALL);
   }
 
-  private static String regex(String glob) {
+  private static String toRegex(String glob) {
     return glob.codePoints()
         .mapToObj(c -> c == '*' ? ".*" : c == '?' ? "." : Pattern.quote(Character.toString(c)))
         .collect(Collectors.joining());

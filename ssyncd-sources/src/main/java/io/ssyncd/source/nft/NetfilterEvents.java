@@ -25,9 +25,9 @@ public final class NetfilterEvents implements Closeable {
   private static final int RULES_CHANGED = 10 << 8 | 15;
 
   /** Holds a burst of several thousand events while the listener is busy. */
-  private static final int WAITING_BYTES = 4 * 1024 * 1024;
+  private static final int RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 
-  private static final long GATHER_NANOS = 1_000_000;
+  private static final long BATCH_DELAY_NANOS = 1_000_000;
 
   /**
    * Receives netfilter events on a single thread. A listener may sleep in a callback to limit its
@@ -48,7 +48,7 @@ public final class NetfilterEvents implements Closeable {
   }
 
   private final Listener listener;
-  private @Nullable Netlink socket;
+  private @Nullable NetlinkSocket socket;
   private boolean closed;
 
   /** Starts receiving events from the calling thread's network namespace. */
@@ -59,37 +59,42 @@ public final class NetfilterEvents implements Closeable {
 
   private void run() {
     // A new thread inherits the network namespace of the thread that started it.
-    try (Netlink opened = new Netlink()) {
-      if (!begin(opened)) {
+    try (NetlinkSocket opened = new NetlinkSocket()) {
+      if (!registerSocket(opened)) {
         return;
       }
       try {
-        join(opened);
+        subscribe(opened);
         while (isOpen()) {
           // Deliver the first event immediately, then let further events accumulate, because a
           // wake-up costs more than a read.
-          boolean more = hear(opened.awaitEvents());
-          LockSupport.parkNanos(GATHER_NANOS);
+          boolean more = dispatch(opened.awaitEvents());
+          LockSupport.parkNanos(BATCH_DELAY_NANOS);
           while (more && isOpen()) {
-            more = hear(opened.pollEvents());
+            more = dispatch(opened.pollEvents());
           }
         }
       } finally {
-        end();
+        unregisterSocket();
       }
     } catch (IOException | LinkageError e) {
       listener.unavailable(String.valueOf(e.getMessage()));
     }
   }
 
-  private void join(Netlink socket) throws IOException {
-    Requests count = new Requests().begin(FLOW_COUNT, Requests.ACK, 0, 0).end();
+  private void subscribe(NetlinkSocket socket) throws IOException {
+    NetlinkRequestBuilder count =
+        new NetlinkRequestBuilder()
+            .beginMessage(FLOW_COUNT, NetlinkRequestBuilder.ACK, 0, 0)
+            .endMessage();
     int[] error = {0};
-    socket.ask("conntrack", count, count.last(), answer -> error[0] = answer.error());
-    socket.join(RULES, WAITING_BYTES);
-    socket.join(NEW_FLOWS, WAITING_BYTES);
+    socket.sendAndReceive(
+        "conntrack", count, count.lastSequence(), answer -> error[0] = answer.error());
+    socket.joinGroup(RULES, RECEIVE_BUFFER_BYTES);
+    socket.joinGroup(NEW_FLOWS, RECEIVE_BUFFER_BYTES);
     if (error[0] != 0) {
-      listener.unavailable("conntrack events are unavailable: " + Netlink.text(error[0]));
+      listener.unavailable(
+          "conntrack events are unavailable: " + NetlinkSocket.describeErrno(error[0]));
     }
   }
 
@@ -97,7 +102,7 @@ public final class NetfilterEvents implements Closeable {
    * Passes the messages to the listener, and returns whether there were any. Null means that events
    * were lost.
    */
-  private boolean hear(@Nullable Messages messages) {
+  private boolean dispatch(@Nullable NetlinkMessages messages) {
     if (messages == null) {
       listener.eventsLost();
       return true;
@@ -107,14 +112,15 @@ public final class NetfilterEvents implements Closeable {
       some = true;
       if (messages.type() == FLOW) {
         listener.newFlow(Flow.read(messages.attributes()));
-      } else if (messages.type() == RULES_CHANGED && !Netlink.ours(messages.port())) {
+      } else if (messages.type() == RULES_CHANGED
+          && !NetlinkSocket.isOwnPortId(messages.portId())) {
         listener.rulesChanged();
       }
     }
     return some;
   }
 
-  private synchronized boolean begin(Netlink opened) {
+  private synchronized boolean registerSocket(NetlinkSocket opened) {
     socket = opened;
     return !closed;
   }
@@ -123,7 +129,7 @@ public final class NetfilterEvents implements Closeable {
     return !closed;
   }
 
-  private synchronized void end() {
+  private synchronized void unregisterSocket() {
     socket = null;
   }
 

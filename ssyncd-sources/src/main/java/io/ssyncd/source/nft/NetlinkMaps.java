@@ -45,21 +45,21 @@ final class NetlinkMaps implements NftMaps {
    * Lookups are batched in small groups, because the socket buffer holds only a few hundred
    * responses.
    */
-  private static final int KEYS_AT_ONCE = 64;
+  private static final int LOOKUP_BATCH_SIZE = 64;
 
   /**
    * The maximum number of attempts to read the map declarations while the ruleset keeps changing.
    */
-  private static final int LOOKS = 20;
+  private static final int MAX_ATTEMPTS = 20;
 
-  private final Netlink socket;
-  private final Requests out = new Requests();
+  private final NetlinkSocket socket;
+  private final NetlinkRequestBuilder out = new NetlinkRequestBuilder();
 
   NetlinkMaps() throws IOException {
-    this.socket = new Netlink();
+    this.socket = new NetlinkSocket();
     try {
       Map<MapName, Long> unused =
-          tables(); // This first request fails early if the process lacks permission.
+          readTableHandles(); // This first request fails early if the process lacks permission.
     } catch (IOException e) {
       socket.close();
       throw e;
@@ -68,10 +68,10 @@ final class NetlinkMaps implements NftMaps {
 
   @Override
   public List<MapShape> all() throws IOException {
-    return shapes(
+    return readConsistentShapes(
         "nftables",
         found -> {
-          out.clear().begin(GET_SET, Requests.DUMP, 0, 0).end();
+          out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
           return dump("nftables", found);
         });
   }
@@ -83,13 +83,13 @@ final class NetlinkMaps implements NftMaps {
       return Optional.empty();
     }
     MapName map = parsed.get();
-    return shapes(
+    return readConsistentShapes(
             name,
             found -> {
-              out.clear().begin(GET_SET, 0, map.family(), 0);
-              out.text(Declaration.TABLE_ATTRIBUTE, map.table());
-              out.text(Declaration.NAME_ATTRIBUTE, map.map()).end();
-              boolean unused = ask(name, found);
+              out.clear().beginMessage(GET_SET, 0, map.family(), 0);
+              out.putString(NftSetDeclaration.TABLE_ATTRIBUTE, map.table());
+              out.putString(NftSetDeclaration.NAME_ATTRIBUTE, map.map()).endMessage();
+              boolean unused = sendGetRequests(name, found);
               return true;
             })
         .stream()
@@ -99,50 +99,54 @@ final class NetlinkMaps implements NftMaps {
   @Override
   public OptionalLong generation() throws IOException {
     long[] id = {0};
-    out.clear().begin(GET_GENERATION, 0, 0, 0).end();
-    boolean found = ask("nftables", message -> id[0] = message.attributes().number(GENERATION_ID));
+    out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
+    boolean found =
+        sendGetRequests("nftables", message -> id[0] = message.attributes().number(GENERATION_ID));
     return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
   }
 
   @Override
   public Optional<TableRules> rules(String table) throws IOException {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
-    RuleMessages messages = new RuleMessages(name.family(), name.table());
-    out.clear().begin(GET_TABLE, Requests.DUMP, name.family(), 0).end();
-    dump(table, messages::table);
-    out.clear().begin(GET_CHAIN, Requests.DUMP, name.family(), 0).end();
-    dump(table, messages::chain);
-    out.clear().begin(GET_RULE, Requests.DUMP, name.family(), 0);
-    out.text(RuleMessages.TABLE, name.table()).end();
-    dump(table, messages::rule);
+    NetlinkRuleParser messages = new NetlinkRuleParser(name.family(), name.table());
+    out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
+    dump(table, messages::onTable);
+    out.clear().beginMessage(GET_CHAIN, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
+    dump(table, messages::onChain);
+    out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, name.family(), 0);
+    out.putString(NetlinkRuleParser.TABLE, name.table()).endMessage();
+    dump(table, messages::onRule);
     for (String map : messages.neededMaps()) {
       out.clear();
-      begin(GET_ELEMENTS, Requests.DUMP, new MapName(name.family(), name.table(), map)).end();
-      dump(table + " " + map, message -> messages.elements(map, message));
+      begin(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, new MapName(name.family(), name.table(), map))
+          .endMessage();
+      dump(table + " " + map, message -> messages.onElements(map, message));
     }
     return Optional.of(messages.rules());
   }
 
   /** Queries map declarations, and returns false if the ruleset changed during the query. */
-  private interface Look {
-    boolean ask(Netlink.Answer found) throws IOException;
+  private interface DeclarationQuery {
+    boolean run(NetlinkSocket.ResponseHandler found) throws IOException;
   }
 
   /**
    * Runs the query until the table handles are the same before and after it. A map's handle is
    * unique only within its table, so both handles must come from the same ruleset.
    */
-  private List<MapShape> shapes(String what, Look look) throws IOException {
-    Map<MapName, Long> before = tables();
-    for (int i = 0; i < LOOKS; i++) {
-      List<Declaration> found = new ArrayList<>();
-      boolean whole =
-          look.ask(message -> found.add(Declaration.read(message.family(), message.attributes())));
-      Map<MapName, Long> tables = tables();
-      if (whole && tables.equals(before)) {
+  private List<MapShape> readConsistentShapes(String what, DeclarationQuery query)
+      throws IOException {
+    Map<MapName, Long> before = readTableHandles();
+    for (int i = 0; i < MAX_ATTEMPTS; i++) {
+      List<NftSetDeclaration> found = new ArrayList<>();
+      boolean consistent =
+          query.run(
+              message -> found.add(NftSetDeclaration.read(message.family(), message.attributes())));
+      Map<MapName, Long> tables = readTableHandles();
+      if (consistent && tables.equals(before)) {
         return found.stream()
-            .filter(set -> (set.flags() & Declaration.ANONYMOUS) == 0)
-            .map(set -> set.shape(tables.getOrDefault(set.name().ofTable(), 0L)))
+            .filter(set -> (set.flags() & NftSetDeclaration.ANONYMOUS) == 0)
+            .map(set -> set.toShape(tables.getOrDefault(set.name().tableOnly(), 0L)))
             .toList();
       }
       before = tables;
@@ -153,8 +157,10 @@ final class NetlinkMaps implements NftMaps {
   @Override
   public void list(MapShape map, Consumer<Element> each) throws IOException {
     out.clear();
-    begin(GET_ELEMENTS, Requests.DUMP, MapName.of(map)).end();
-    dump(map.name(), message -> Elements.read(message.attributes(), socket.pieceMs(), each));
+    begin(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
+    dump(
+        map.name(),
+        message -> NftElementCodec.read(message.attributes(), socket.datagramCreatedMs(), each));
   }
 
   @Override
@@ -162,15 +168,16 @@ final class NetlinkMaps implements NftMaps {
     MapName name = MapName.of(map);
     List<Element> found = new ArrayList<>();
     List<Bytes> wanted = List.copyOf(keys);
-    for (int at = 0; at < wanted.size(); at += KEYS_AT_ONCE) {
+    for (int at = 0; at < wanted.size(); at += LOOKUP_BATCH_SIZE) {
       out.clear();
-      for (Bytes key : wanted.subList(at, Math.min(wanted.size(), at + KEYS_AT_ONCE))) {
-        int list = begin(GET_ELEMENTS, 0, name).open(Elements.LIST);
-        Elements.write(out, key);
-        out.close(list).end();
+      for (Bytes key : wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE))) {
+        int list = begin(GET_ELEMENTS, 0, name).beginNested(NftElementCodec.LIST);
+        NftElementCodec.write(out, key);
+        out.endNested(list).endMessage();
       }
       long nowMs = System.currentTimeMillis();
-      if (!ask(map.name(), message -> Elements.read(message.attributes(), nowMs, found::add))
+      if (!sendGetRequests(
+              map.name(), message -> NftElementCodec.read(message.attributes(), nowMs, found::add))
           && find(map.name()).isEmpty()) {
         throw new NoSuchFileException(map.name());
       }
@@ -182,26 +189,27 @@ final class NetlinkMaps implements NftMaps {
   public List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
       throws IOException {
     MapName name = MapName.of(map);
-    out.clear().begin(BATCH_BEGIN, 0, 0, SUBSYSTEM).end();
-    messages(DELETE_ELEMENTS, 0, name, delete, key -> Elements.write(out, key));
-    int create = Requests.CREATE | Requests.EXCLUSIVE;
-    messages(NEW_ELEMENTS, create, name, add, element -> writeLeft(map, element));
-    if (out.last() == out.first()) {
+    out.clear().beginMessage(BATCH_BEGIN, 0, 0, SUBSYSTEM).endMessage();
+    appendElementMessages(DELETE_ELEMENTS, 0, name, delete, key -> NftElementCodec.write(out, key));
+    int create = NetlinkRequestBuilder.CREATE | NetlinkRequestBuilder.EXCLUSIVE;
+    appendElementMessages(
+        NEW_ELEMENTS, create, name, add, element -> appendIfUnexpired(map, element));
+    if (out.lastSequence() == out.firstSequence()) {
       return List.of();
     }
-    int last = out.acknowledge().last();
-    out.begin(BATCH_END, 0, 0, SUBSYSTEM).end();
+    int last = out.requestAck().lastSequence();
+    out.beginMessage(BATCH_END, 0, 0, SUBSYSTEM).endMessage();
     List<Refusal> refused = new ArrayList<>();
-    socket.ask(
+    socket.sendAndReceive(
         map.name(),
         out,
         last,
         answer -> {
-          if (answer.sequence() == out.first()) {
+          if (answer.sequence() == out.firstSequence()) {
             // An error for the batch header rejects the whole transaction and refers to no element.
-            check(map.name(), answer.error());
+            throwOnError(map.name(), answer.error());
           } else if (answer.error() != 0) {
-            refused.add(refusal(answer));
+            refused.add(toRefusal(answer));
           }
         });
     if (refused.stream().anyMatch(each -> each.key() == null) && find(map.name()).isEmpty()) {
@@ -210,10 +218,10 @@ final class NetlinkMaps implements NftMaps {
     return refused;
   }
 
-  private Refusal refusal(Messages error) {
+  private Refusal toRefusal(NetlinkMessages error) {
     Errno number = Errno.valueOf(error.error());
     return new Refusal(
-        Elements.key(out.written(), error),
+        NftElementCodec.findRejectedKey(out.toBuffer(), error),
         switch (number) {
           case ENOENT -> Refusal.Why.GONE;
           case EEXIST -> Refusal.Why.THERE;
@@ -222,35 +230,35 @@ final class NetlinkMaps implements NftMaps {
         });
   }
 
-  private <T> void messages(
+  private <T> void appendElementMessages(
       int type, int flags, MapName map, Collection<T> elements, Consumer<T> write) {
     Iterator<T> rest = elements.iterator();
     while (rest.hasNext()) {
-      int list = begin(type, flags, map).open(Elements.LIST);
-      while (rest.hasNext() && out.length() < MESSAGE_BYTES) {
+      int list = begin(type, flags, map).beginNested(NftElementCodec.LIST);
+      while (rest.hasNext() && out.messageLength() < MESSAGE_BYTES) {
         write.accept(rest.next());
       }
-      out.close(list).end();
+      out.endNested(list).endMessage();
     }
   }
 
-  private void writeLeft(MapShape map, Element element) {
-    long leftMs = element.leftMs(map, System.currentTimeMillis());
+  private void appendIfUnexpired(MapShape map, Element element) {
+    long leftMs = element.remainingMs(map, System.currentTimeMillis());
     if (leftMs >= 0) {
-      Elements.write(out, element, leftMs);
+      NftElementCodec.write(out, element, leftMs);
     }
   }
 
-  private Requests begin(int type, int flags, MapName map) {
-    return out.begin(type, flags, map.family(), 0)
-        .text(Elements.TABLE, map.table())
-        .text(Elements.MAP, map.map());
+  private NetlinkRequestBuilder begin(int type, int flags, MapName map) {
+    return out.beginMessage(type, flags, map.family(), 0)
+        .putString(NftElementCodec.TABLE, map.table())
+        .putString(NftElementCodec.MAP, map.map());
   }
 
   /** Returns the kernel's handle of every table. */
-  private Map<MapName, Long> tables() throws IOException {
+  private Map<MapName, Long> readTableHandles() throws IOException {
     Map<MapName, Long> tables = new HashMap<>();
-    out.clear().begin(GET_TABLE, Requests.DUMP, 0, 0).end();
+    out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
     dump(
         "nftables",
         message -> {
@@ -267,19 +275,20 @@ final class NetlinkMaps implements NftMaps {
    * @param what the subject to name in an error
    * @return whether all requested objects exist
    */
-  private boolean ask(String what, Netlink.Answer found) throws IOException {
+  private boolean sendGetRequests(String what, NetlinkSocket.ResponseHandler found)
+      throws IOException {
     boolean[] all = {true};
-    socket.ask(
+    socket.sendAndReceive(
         what,
-        out.acknowledge(),
-        out.last(),
+        out.requestAck(),
+        out.lastSequence(),
         answer -> {
-          if (!answer.last()) {
-            found.take(answer);
+          if (!answer.isEndOfResponse()) {
+            found.onMessage(answer);
           } else if (answer.error() == Errno.ENOENT.intValue()) {
             all[0] = false;
           } else {
-            check(what, answer.error());
+            throwOnError(what, answer.error());
           }
         });
     return all[0];
@@ -290,31 +299,31 @@ final class NetlinkMaps implements NftMaps {
    *
    * @return false if the ruleset changed during the dump
    */
-  private boolean dump(String what, Netlink.Answer each) throws IOException {
-    boolean[] whole = {true};
-    socket.ask(
+  private boolean dump(String what, NetlinkSocket.ResponseHandler each) throws IOException {
+    boolean[] consistent = {true};
+    socket.sendAndReceive(
         what,
         out,
-        out.last(),
+        out.lastSequence(),
         answer -> {
-          whole[0] &= !answer.interrupted();
-          if (!answer.last()) {
-            each.take(answer);
+          consistent[0] &= !answer.isDumpInterrupted();
+          if (!answer.isEndOfResponse()) {
+            each.onMessage(answer);
           } else if (answer.error() == Errno.ENOENT.intValue()) {
             throw new NoSuchFileException(what);
           } else {
-            check(what, answer.error());
+            throwOnError(what, answer.error());
           }
         });
-    return whole[0];
+    return consistent[0];
   }
 
-  private static void check(String what, int error) throws IOException {
+  private static void throwOnError(String what, int error) throws IOException {
     if (error == Errno.EPERM.intValue()) {
       throw new IOException(what + ": ssyncd lacks the capability CAP_NET_ADMIN");
     }
     if (error != 0) {
-      throw new IOException(what + ": " + Netlink.text(error));
+      throw new IOException(what + ": " + NetlinkSocket.describeErrno(error));
     }
   }
 

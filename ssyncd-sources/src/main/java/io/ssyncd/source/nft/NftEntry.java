@@ -29,7 +29,7 @@ public record NftEntry(
     long lifeMs,
     long usedMs) {
   private static final byte VERSION = 1;
-  private static final int HEAD = 1 + Integer.BYTES + Long.BYTES;
+  private static final int HEADER_BYTES = 1 + Integer.BYTES + Long.BYTES;
   private static final long SECOND = 1_000;
 
   /**
@@ -59,10 +59,10 @@ public record NftEntry(
    *
    * @return empty if the record is of another kind or has an unknown format version or type
    */
-  public static Optional<NftEntry> of(SessionRecord kept) {
-    if (!(kept instanceof OpaqueRecord record)
+  public static Optional<NftEntry> of(SessionRecord replicated) {
+    if (!(replicated instanceof OpaqueRecord record)
         || record.key().kind() != Kind.NFT
-        || record.value().length() < HEAD
+        || record.value().length() < HEADER_BYTES
         || record.value().at(0) != VERSION) {
       return Optional.empty();
     }
@@ -88,8 +88,8 @@ public record NftEntry(
    * not know the type.
    */
   public static Optional<FieldTypes> keyType(SessionKey key) {
-    return key instanceof OpaqueKey its && its.key().length() > Integer.BYTES
-        ? FieldTypes.of(ByteBuffer.wrap(its.key().toArray()).getInt())
+    return key instanceof OpaqueKey opaque && opaque.key().length() > Integer.BYTES
+        ? FieldTypes.of(ByteBuffer.wrap(opaque.key().toArray()).getInt())
         : Optional.empty();
   }
 
@@ -111,7 +111,7 @@ public record NftEntry(
 
   /** Encodes this entry as a replicated record. */
   public OpaqueRecord toRecord() {
-    ByteBuffer value = ByteBuffer.allocate(HEAD + data.length());
+    ByteBuffer value = ByteBuffer.allocate(HEADER_BYTES + data.length());
     value.put(VERSION).putInt(dataType.code()).putLong(lifeMs);
     data.writeTo(value);
     return new OpaqueRecord(key(map, keyType, key), usedMs, Bytes.of(value.array()));
@@ -126,11 +126,11 @@ public record NftEntry(
    * Converts this entry to a kernel element for the given map, which must have the same key and
    * data types.
    */
-  public Element element(MapShape here) {
+  public Element element(MapShape map) {
     return new Element(
         keyType.swapMarks(key),
         dataType.swapMarks(data),
-        lifeMs == here.timeoutMs() ? 0 : lifeMs,
+        lifeMs == map.timeoutMs() ? 0 : lifeMs,
         endMs());
   }
 }

@@ -19,24 +19,24 @@ import java.util.List;
  */
 final class NftProgram {
   /** The time limit for one run of nft, which needs several seconds for 100,000 elements. */
-  static final Duration PATIENCE = Duration.ofSeconds(30);
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  private static final int MOST = 1_000;
+  private static final int MAX_ERROR_LINES = 1_000;
 
-  private final List<String> enter;
+  private final List<String> commandPrefix;
   private final Path program;
 
   /**
-   * @param enter a command prefix that runs nft in another network namespace; usually empty
+   * @param commandPrefix a command prefix that runs nft in another network namespace; usually empty
    */
-  NftProgram(List<String> enter, Path program) {
-    this.enter = List.copyOf(enter);
+  NftProgram(List<String> commandPrefix, Path program) {
+    this.commandPrefix = List.copyOf(commandPrefix);
     this.program = program;
   }
 
   /** Receives the output of nft line by line. */
-  interface Lines {
-    void take(String line) throws IOException;
+  interface LineConsumer {
+    void accept(String line) throws IOException;
   }
 
   /**
@@ -44,8 +44,8 @@ final class NftProgram {
    *
    * @return nft's error lines; empty on success
    */
-  List<String> print(List<String> words, Lines output) throws IOException {
-    return run(words, "", output);
+  List<String> runQuery(List<String> arguments, LineConsumer output) throws IOException {
+    return run(arguments, "", output);
   }
 
   /**
@@ -61,29 +61,30 @@ final class NftProgram {
    * Checks an nft script with {@code nft -c}, without changing anything, and returns the error
    * lines.
    */
-  List<String> check(String text) throws IOException {
+  List<String> dryRun(String text) throws IOException {
     return run(List.of("-c", "-f", "-"), text, line -> {});
   }
 
-  private List<String> run(List<String> words, String input, Lines output) throws IOException {
-    String objection = ProgramFile.objection(program).orElse(null);
-    if (objection != null) {
-      throw new IOException("cannot run nft: " + objection);
+  private List<String> run(List<String> arguments, String input, LineConsumer output)
+      throws IOException {
+    String unsafeReason = ProgramFile.objection(program).orElse(null);
+    if (unsafeReason != null) {
+      throw new IOException("cannot run nft: " + unsafeReason);
     }
-    List<String> line = new ArrayList<>(enter);
+    List<String> line = new ArrayList<>(commandPrefix);
     line.add(program.toString());
-    line.addAll(words);
+    line.addAll(arguments);
     try (ChildProcess child = new ProcessLauncher(line).inCLocale().trackDescendants().start()) {
-      child.killAfter(PATIENCE);
-      List<String> complaints = converse(child.process(), input, output);
+      child.killAfter(TIMEOUT);
+      List<String> errorLines = communicate(child.process(), input, output);
       int exit = child.process().waitFor();
       if (child.timedOut()) {
         throw new IOException(
-            program + " did not exit within " + PATIENCE.toSeconds() + " s and was killed");
+            program + " did not exit within " + TIMEOUT.toSeconds() + " s and was killed");
       }
       child.release();
-      return exit == 0 || !complaints.isEmpty()
-          ? complaints
+      return exit == 0 || !errorLines.isEmpty()
+          ? errorLines
           : List.of("nft exited with code " + exit);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -95,7 +96,7 @@ final class NftProgram {
    * Writes the input, reads the output and then returns the error lines. This order cannot
    * deadlock, because nft reads all input before printing and prints errors last.
    */
-  private static List<String> converse(Process process, String input, Lines output)
+  private static List<String> communicate(Process process, String input, LineConsumer output)
       throws IOException {
     try (BufferedReader out = process.inputReader(StandardCharsets.UTF_8);
         BufferedReader errors = process.errorReader(StandardCharsets.UTF_8)) {
@@ -103,16 +104,17 @@ final class NftProgram {
         in.write(input.getBytes(StandardCharsets.UTF_8));
       }
       for (String each = out.readLine(); each != null; each = out.readLine()) {
-        output.take(each);
+        output.accept(each);
       }
-      List<String> complaints = new ArrayList<>();
+      List<String> errorLines = new ArrayList<>();
       for (String each = errors.readLine(); each != null; each = errors.readLine()) {
         // Skip the lines in which nft echoes the offending input.
-        if (complaints.isEmpty() || each.contains("Error: ") && complaints.size() < MOST) {
-          complaints.add(each);
+        if (errorLines.isEmpty()
+            || each.contains("Error: ") && errorLines.size() < MAX_ERROR_LINES) {
+          errorLines.add(each);
         }
       }
-      return complaints;
+      return errorLines;
     }
   }
 }

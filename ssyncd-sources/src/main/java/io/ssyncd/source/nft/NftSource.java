@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Polls this host's nftables maps and reports their changes, because the kernel sends no events
  * when packets change a map. New clients are detected sooner through conntrack; see {@link
- * NewClients}.
+ * NftNewClientDetector}.
  *
  * <p>A listing can omit live elements, so a record is deleted only if a lookup by key also fails
  * and the map was not re-created. If a map disappears or is re-created, nothing is deleted.
@@ -40,18 +40,18 @@ public final class NftSource implements SessionSource {
    * A longer scan interval raises a warning, because deletions and clients that conntrack missed
    * are replicated only by a scan.
    */
-  private static final Duration SLOW = Duration.ofMinutes(5);
+  private static final Duration SLOW_SCAN_INTERVAL = Duration.ofMinutes(5);
 
   private final NftConfig config;
   private final MapsOpener opener;
   private final HostClock clock;
-  private final Reach reach;
-  private final SourceHealth health = new SourceHealth(SLOW);
-  private final Predicate<MapShape> anew;
+  private final NftAvailabilityProbe availability;
+  private final SourceHealth health = new SourceHealth(SLOW_SCAN_INTERVAL);
+  private final Predicate<MapShape> wasRecreated;
   private final WriteBack writeBack = new WriteBack();
   private final AtomicLong newFlows = new AtomicLong();
-  private final StandbyElements standbyElements;
-  private volatile @Nullable NftSession session;
+  private final NftStandbyChangeFilter standbyElements;
+  private volatile @Nullable NftPoller poller;
   private volatile boolean standby;
 
   /** Creates a source for this host's maps. */
@@ -71,10 +71,11 @@ public final class NftSource implements SessionSource {
   /**
    * Creates a source for maps that a sink also writes.
    *
-   * @param anew tests whether a map was re-created since the last write; must be thread-safe
+   * @param wasRecreated tests whether a map was re-created since the last write; must be
+   *     thread-safe
    */
-  public NftSource(NftConfig config, MapsOpener opener, Predicate<MapShape> anew) {
-    this(config, opener, anew, key -> null);
+  public NftSource(NftConfig config, MapsOpener opener, Predicate<MapShape> wasRecreated) {
+    this(config, opener, wasRecreated, key -> null);
   }
 
   /**
@@ -86,14 +87,14 @@ public final class NftSource implements SessionSource {
   public NftSource(
       NftConfig config,
       MapsOpener opener,
-      Predicate<MapShape> anew,
+      Predicate<MapShape> wasRecreated,
       Function<SessionKey, @Nullable SessionRecord> written) {
-    this.standbyElements = new StandbyElements(written);
-    this.anew = anew;
+    this.standbyElements = new NftStandbyChangeFilter(written);
+    this.wasRecreated = wasRecreated;
     this.config = config;
     this.opener = opener;
     this.clock = HostClock.system();
-    this.reach = new Reach(opener);
+    this.availability = new NftAvailabilityProbe(opener);
   }
 
   @Override
@@ -103,8 +104,8 @@ public final class NftSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
-    run(
-        new NftSession(config, opener, anew, intake, health, writeBack, clock, newFlows),
+    startPoller(
+        new NftPoller(config, opener, wasRecreated, intake, health, writeBack, clock, newFlows),
         Mode.INGEST);
   }
 
@@ -122,9 +123,9 @@ public final class NftSource implements SessionSource {
     Intake packets =
         new StandbyAdapter(
             intake, sinceMs, element -> standbyElements.isFromClient(element, intake.table()));
-    SourceHealth own = new SourceHealth(SLOW);
-    run(
-        new NftSession(config, opener, anew, packets, own, new WriteBack(), clock, newFlows),
+    SourceHealth own = new SourceHealth(SLOW_SCAN_INTERVAL);
+    startPoller(
+        new NftPoller(config, opener, wasRecreated, packets, own, new WriteBack(), clock, newFlows),
         Mode.STANDBY);
   }
 
@@ -133,25 +134,25 @@ public final class NftSource implements SessionSource {
     return standbyElements.reconcile(local, replicated);
   }
 
-  private void run(NftSession started, Mode mode) {
+  private void startPoller(NftPoller started, Mode mode) {
     stop();
     standby = mode == Mode.STANDBY;
-    session = started;
+    poller = started;
     Threads.startDaemon("nft-source", started);
   }
 
   @Override
   public synchronized void stop() {
-    NftSession current = session;
+    NftPoller current = poller;
     if (current != null) {
       current.stop();
-      session = null;
+      poller = null;
     }
   }
 
   @Override
   public synchronized void resync() {
-    NftSession current = session;
+    NftPoller current = poller;
     if (current != null) {
       current.resync();
     }
@@ -165,16 +166,16 @@ public final class NftSource implements SessionSource {
    * @param key the key in the kernel's byte layout
    */
   public boolean has(MapShape map, Bytes key) {
-    NftSession current = session;
+    NftPoller current = poller;
     return current != null && current.has(map, key);
   }
 
   @Override
   public SourceStatus status() {
     // Hide the warnings while the source is not ingesting, because they may be out of date.
-    boolean stopped = session == null || standby;
+    boolean stopped = poller == null || standby;
     return new SourceStatus(
-        stopped ? reach.isThere() : health.connected(),
+        stopped ? availability.isAvailable() : health.connected(),
         health.events(),
         0,
         stopped ? List.of() : health.warnings());
@@ -182,8 +183,8 @@ public final class NftSource implements SessionSource {
 
   /** Returns the current scan metrics. Never blocks. */
   public List<Figure> figures() {
-    NftSession current = session;
-    PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.pace();
+    NftPoller current = poller;
+    PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.slowestScanTiming();
     return List.of(
         Figure.counter(
             "nft_new_flows", "Number of new flows that conntrack reported.", newFlows.get()),

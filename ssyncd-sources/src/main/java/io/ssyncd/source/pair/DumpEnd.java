@@ -26,50 +26,50 @@ public final class DumpEnd {
   }
 
   private final long quietNanos;
-  private long askedNanos;
-  private long lastNanos;
-  private boolean sessions;
-  private How how = How.NOT_YET;
+  private long requestedNanos;
+  private long lastFrameNanos;
+  private boolean sessionsSeen;
+  private How endReason = How.NOT_YET;
 
   DumpEnd(Duration quiet) {
     this.quietNanos = quiet.toNanos();
   }
 
   /** Resets the detector when a new dump is requested. */
-  void asked(long nanos) {
-    askedNanos = nanos;
-    lastNanos = nanos;
-    sessions = false;
-    how = How.NOT_YET;
+  void onRequestSent(long nanos) {
+    requestedNanos = nanos;
+    lastFrameNanos = nanos;
+    sessionsSeen = false;
+    endReason = How.NOT_YET;
   }
 
-  void frame(PairFrame frame, long nanos) {
-    lastNanos = nanos;
-    if (how == How.NOT_YET && !isPart(frame) && nanos - askedNanos >= quietNanos) {
-      how = How.NEWS;
+  void onFrame(PairFrame frame, long nanos) {
+    lastFrameNanos = nanos;
+    if (endReason == How.NOT_YET && !belongsToDump(frame) && nanos - requestedNanos >= quietNanos) {
+      endReason = How.NEWS;
     }
   }
 
-  private boolean isPart(PairFrame frame) {
+  private boolean belongsToDump(PairFrame frame) {
     if (frame instanceof PairFrame.Session session) {
-      sessions = true;
+      sessionsSeen = true;
       return session.added();
     }
     if (frame instanceof PairFrame.Entry) {
-      return !sessions;
+      return !sessionsSeen;
     }
     return frame instanceof PairFrame.Refused || frame instanceof PairFrame.Other;
   }
 
   /** Ends the dump if the quiet period has elapsed, and returns the current state. */
-  How now(long nanos) {
-    if (how == How.NOT_YET && nanos - lastNanos >= quietNanos) {
-      how = How.QUIET;
+  How checkQuietPeriod(long nanos) {
+    if (endReason == How.NOT_YET && nanos - lastFrameNanos >= quietNanos) {
+      endReason = How.QUIET;
     }
-    return how;
+    return endReason;
   }
 
-  How how() {
-    return how;
+  How endReason() {
+    return endReason;
   }
 }

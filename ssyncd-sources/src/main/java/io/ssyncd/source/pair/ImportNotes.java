@@ -7,7 +7,7 @@ import java.util.List;
 /** Builds the explanatory notes and warnings that accompany the counts of an import report. */
 final class ImportNotes {
   /** Live changes arrive within 2 s, so a much larger lag indicates clock skew. */
-  private static final long CLOCK_MS = 5_000;
+  private static final long CLOCK_SKEW_THRESHOLD_MS = 5_000;
 
   private ImportNotes() {}
 
@@ -43,7 +43,7 @@ final class ImportNotes {
     time.sessionLagMs()
         .ifPresent(
             lag -> {
-              if (lag > CLOCK_MS || lag < -1000) {
+              if (lag > CLOCK_SKEW_THRESHOLD_MS || lag < -1000) {
                 notes.add(
                     "The legacy master's clock is "
                         + Math.abs(lag) / 1000

@@ -29,13 +29,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class ImportRun {
   /** How long a one-time import waits for an unreachable legacy master. */
-  static final Duration PATIENCE = Duration.ofSeconds(30);
+  static final Duration MASTER_OUTAGE_TIMEOUT = Duration.ofSeconds(30);
 
-  private static final Duration CONNECT = Duration.ofSeconds(5);
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration FIRST_PAUSE = Duration.ofMillis(200);
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
   private static final int TICK_MS = 100;
-  private static final Duration SETTLE_EVERY = Duration.ofSeconds(5);
+  private static final Duration FLUSH_INTERVAL = Duration.ofSeconds(5);
   private static final Duration PROGRESS_EVERY = Duration.ofSeconds(1);
 
   /** These TCP keepalive settings detect within 30 s that the master's host has lost power. */
@@ -46,10 +46,10 @@ public final class ImportRun {
   private static final int CHUNK_BYTES = 64 * 1024;
 
   /** How long to wait for the last imported records to be committed. */
-  private static final Duration COMMIT = Duration.ofSeconds(30);
+  private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(30);
 
   /** Only this many invalid frames are logged individually. */
-  private static final int NAMED_REFUSALS = 10;
+  private static final int MAX_LOGGED_REFUSALS = 10;
 
   private static final Logger log = LoggerFactory.getLogger(ImportRun.class);
 
@@ -57,16 +57,17 @@ public final class ImportRun {
   private final String name;
   private final RecordImport into;
   private final Until until;
-  private final PairImport taking;
+  private final LegacyFrameImporter importer;
   private final DumpEnd dump = new DumpEnd(DumpEnd.QUIET);
-  private final long begun = System.nanoTime();
+  private final long startNanos = System.nanoTime();
   private final byte[] chunk = new byte[CHUNK_BYTES];
   private int refusals;
-  private boolean enough;
+  private boolean stopRequested;
   private String lastError = "";
-  private long settledAt = begun;
-  private long toldAt = begun - PROGRESS_EVERY.toNanos();
-  private final Absence absence = new Absence(LONGEST_PAUSE, begun);
+  private long lastFlushNanos = startNanos;
+  private long lastProgressNanos = startNanos - PROGRESS_EVERY.toNanos();
+  private final LegacyMasterOutageTimer outageTimer =
+      new LegacyMasterOutageTimer(LONGEST_PAUSE, startNanos);
   private volatile ImportReport report;
 
   /** The condition that ends an import. {@link Progress} can also end the import earlier. */
@@ -103,10 +104,10 @@ public final class ImportRun {
   }
 
   /** Carries a checked exception from the frame callback through {@link PairDecoder}. */
-  private static final class Failure extends RuntimeException {
+  private static final class UncheckedImportException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    Failure(ImportOverException cause) {
+    UncheckedImportException(ImportOverException cause) {
       super(cause);
     }
   }
@@ -127,8 +128,8 @@ public final class ImportRun {
     this.name = name;
     this.into = into;
     this.until = until;
-    this.taking = new PairImport(into, into::isOver, options, HostClock.system());
-    this.report = look();
+    this.importer = new LegacyFrameImporter(into, into::isOver, options, HostClock.system());
+    this.report = buildReport();
   }
 
   /** Returns the most recent progress report. May be called from any thread. */
@@ -142,48 +143,49 @@ public final class ImportRun {
    * @return the final report; all imported records have then been committed or rejected
    * @throws ImportOverException if this member is no longer the leader
    * @throws MasterAbsentException if a one-time import could not reach the master for {@link
-   *     #PATIENCE}
+   *     #MASTER_OUTAGE_TIMEOUT}
    * @throws IOException if {@code progress} throws it
    */
   public ImportReport run(Progress progress)
       throws IOException, ImportOverException, InterruptedException {
     try {
-      followUntilTheEnd(progress);
-    } catch (IOException nobodyListens) {
+      importWithReconnects(progress);
+    } catch (IOException progressFailure) {
       finish();
-      throw nobodyListens;
+      throw progressFailure;
     }
     finish();
     return report;
   }
 
-  private void followUntilTheEnd(Progress progress)
+  private void importWithReconnects(Progress progress)
       throws IOException, ImportOverException, InterruptedException {
     Backoff backoff = new Backoff(FIRST_PAUSE, LONGEST_PAUSE);
-    while (goesOn()) {
+    while (shouldContinue()) {
       try (Socket socket = connect()) {
-        follow(socket, progress);
+        readFrames(socket, progress);
       } catch (MasterLostException e) {
-        absence.lost(System.nanoTime());
+        outageTimer.onDisconnected(System.nanoTime());
         lastError = String.valueOf(e.getMessage());
-        taking.disconnected();
-        if (until.end() == End.DUMP && absence.isLonger(PATIENCE, System.nanoTime())) {
+        importer.onDisconnected();
+        if (until.end() == End.DUMP
+            && outageTimer.isOutageLongerThan(MASTER_OUTAGE_TIMEOUT, System.nanoTime())) {
           throw new MasterAbsentException(
               "the legacy master "
                   + name
                   + " was unreachable for "
-                  + PATIENCE.toSeconds()
+                  + MASTER_OUTAGE_TIMEOUT.toSeconds()
                   + " s: "
                   + lastError,
               e);
         }
         // Reset the backoff only after a stable connection, so that a master that sends invalid
         // data is not retried in a tight loop.
-        if (absence.lasted()) {
+        if (outageTimer.wasLastConnectionStable()) {
           backoff.reset();
         }
-        waitFor(backoff.next(), progress);
-      } catch (Failure e) {
+        sleepBeforeReconnect(backoff.next(), progress);
+      } catch (UncheckedImportException e) {
         throw (ImportOverException) e.getCause();
       }
     }
@@ -191,14 +193,14 @@ public final class ImportRun {
 
   /** Waits until all imported records are committed. Pending deletions are discarded. */
   private void finish() throws ImportOverException, InterruptedException {
-    taking.settle();
-    taking.keepAllHeld();
+    importer.flushRecentEntries();
+    importer.discardPendingDeletions();
     try {
-      into.committed().get(COMMIT.toSeconds(), TimeUnit.SECONDS);
+      into.committed().get(COMMIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     } catch (TimeoutException | ExecutionException e) {
       throw new ImportOverException();
     }
-    report = look();
+    report = buildReport();
     if (into.isOver()) {
       throw new ImportOverException();
     }
@@ -213,11 +215,11 @@ public final class ImportRun {
     }
   }
 
-  private boolean goesOn() {
-    return !enough
+  private boolean shouldContinue() {
+    return !stopRequested
         && switch (until.end()) {
-          case DUMP -> dump.how() == DumpEnd.How.NOT_YET;
-          case TIME -> System.nanoTime() - begun < until.time().toNanos();
+          case DUMP -> dump.endReason() == DumpEnd.How.NOT_YET;
+          case TIME -> System.nanoTime() - startNanos < until.time().toNanos();
           case NEVER -> true;
         };
   }
@@ -236,7 +238,7 @@ public final class ImportRun {
       if (now.isUnresolved()) {
         throw new SocketException("cannot resolve the host name " + master.getHostString());
       }
-      socket.connect(now, (int) CONNECT.toMillis());
+      socket.connect(now, (int) CONNECT_TIMEOUT.toMillis());
       socket.setSoTimeout(TICK_MS);
       ByteBuffer hello = ByteBuffer.allocate(PairEncoder.MAX_FRAME);
       PairEncoder.syncRequest(hello);
@@ -245,20 +247,20 @@ public final class ImportRun {
       socket.close();
       throw new MasterLostException(String.valueOf(e.getMessage()), e);
     }
-    absence.connected(System.nanoTime());
-    taking.connected();
-    dump.asked(System.nanoTime());
+    outageTimer.onConnected(System.nanoTime());
+    importer.onConnected();
+    dump.onRequestSent(System.nanoTime());
     log.info("Import: connected to the legacy master {}.", name);
     return socket;
   }
 
-  private void follow(Socket socket, Progress progress)
+  private void readFrames(Socket socket, Progress progress)
       throws MasterLostException, IOException, ImportOverException {
     PairDecoder decoder = new PairDecoder();
-    while (goesOn()) {
+    while (shouldContinue()) {
       ByteBuffer read = read(socket);
       try {
-        decoder.feed(read, this::take);
+        decoder.feed(read, this::onFrame);
       } catch (MalformedFrameException e) {
         log.warn(
             "Import: {} sent data that violates the legacy protocol, so the connection is closed:"
@@ -287,75 +289,77 @@ public final class ImportRun {
     }
   }
 
-  private void take(PairFrame frame) {
+  private void onFrame(PairFrame frame) {
     long now = System.nanoTime();
-    boolean live = dump.how() != DumpEnd.How.NOT_YET;
-    dump.frame(frame, now);
-    if (frame instanceof PairFrame.Refused refused && refusals++ < NAMED_REFUSALS) {
+    boolean live = dump.endReason() != DumpEnd.How.NOT_YET;
+    dump.onFrame(frame, now);
+    if (frame instanceof PairFrame.Refused refused && refusals++ < MAX_LOGGED_REFUSALS) {
       log.warn(
           "Import: skipped an invalid frame at byte {} of the legacy master's stream ({}).",
           refused.offset(),
           refused.reason());
     }
     try {
-      taking.take(frame, live);
+      importer.onFrame(frame, live);
     } catch (ImportOverException e) {
-      throw new Failure(e);
+      throw new UncheckedImportException(e);
     }
   }
 
   private void tick(Progress progress) throws IOException, ImportOverException {
     long now = System.nanoTime();
-    boolean before = dump.how() != DumpEnd.How.NOT_YET;
-    boolean ended = dump.now(now) != DumpEnd.How.NOT_YET;
+    boolean before = dump.endReason() != DumpEnd.How.NOT_YET;
+    boolean ended = dump.checkQuietPeriod(now) != DumpEnd.How.NOT_YET;
     if (into.isOver()) {
       throw new ImportOverException();
     }
-    taking.tick();
-    if (ended && (!before || now - settledAt > SETTLE_EVERY.toNanos())) {
-      settledAt = now;
-      taking.told();
+    importer.applyDueDeletions();
+    if (ended && (!before || now - lastFlushNanos > FLUSH_INTERVAL.toNanos())) {
+      lastFlushNanos = now;
+      importer.onDumpComplete();
     }
-    tell(progress);
+    reportProgress(progress);
   }
 
-  private void tell(Progress progress) throws IOException {
-    enough = enough || progress.isEnough();
+  private void reportProgress(Progress progress) throws IOException {
+    stopRequested = stopRequested || progress.isEnough();
     long now = System.nanoTime();
-    if (now - toldAt >= PROGRESS_EVERY.toNanos()) {
-      toldAt = now;
-      report = look();
+    if (now - lastProgressNanos >= PROGRESS_EVERY.toNanos()) {
+      lastProgressNanos = now;
+      report = buildReport();
       progress.at(report);
     }
   }
 
-  private void waitFor(Duration pause, Progress progress)
+  private void sleepBeforeReconnect(Duration pause, Progress progress)
       throws IOException, ImportOverException, InterruptedException {
     // Add jitter, so that several clients do not reconnect to a restarted master at the same time.
     long millis = pause.toMillis() + ThreadLocalRandom.current().nextLong(1 + pause.toMillis() / 4);
     long end = System.nanoTime() + Duration.ofMillis(millis).toNanos();
-    while (System.nanoTime() < end && goesOn()) {
+    while (System.nanoTime() < end && shouldContinue()) {
       if (into.isOver()) {
         throw new ImportOverException();
       }
       Thread.sleep(Math.min(TICK_MS, millis));
-      tell(progress);
+      reportProgress(progress);
     }
   }
 
-  private ImportReport look() {
+  private ImportReport buildReport() {
     return new ImportReport(
         name,
-        absence.isConnected(),
-        taking.connections(),
+        outageTimer.isConnected(),
+        importer.connections(),
         lastError,
-        Duration.ofNanos(System.nanoTime() - begun).toSeconds(),
-        dump.how(),
-        taking.counts(),
-        taking.taken().counts(),
-        dump.how() == DumpEnd.How.NOT_YET ? 0 : taking.taken().notSince(taking.connections()),
-        taking.clears(),
-        taking.time(),
+        Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(),
+        dump.endReason(),
+        importer.counts(),
+        importer.importedKeys().counts(),
+        dump.endReason() == DumpEnd.How.NOT_YET
+            ? 0
+            : importer.importedKeys().countNotSeenSince(importer.connections()),
+        importer.clears(),
+        importer.clockEstimates(),
         into.refused());
   }
 }

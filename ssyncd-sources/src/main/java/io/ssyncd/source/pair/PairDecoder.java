@@ -1,7 +1,7 @@
 package io.ssyncd.source.pair;
 
-import static io.ssyncd.source.pair.PairFormat.HEAD_BYTES;
-import static io.ssyncd.source.pair.PairFormat.MAX_FRAME;
+import static io.ssyncd.source.pair.LegacyFrameFormat.HEADER_BYTES;
+import static io.ssyncd.source.pair.LegacyFrameFormat.MAX_FRAME;
 
 import io.ssyncd.source.pound.MalformedFrameException;
 import java.nio.ByteBuffer;
@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Incrementally decodes the frames of the legacy pair protocol. Buffers at most one incomplete
- * frame of {@link PairFormat#MAX_FRAME} bytes, and skips longer frames. Not thread-safe.
+ * frame of {@link LegacyFrameFormat#MAX_FRAME} bytes, and skips longer frames. Not thread-safe.
  *
  * <p>The legacy daemon writes correct lengths, so a frame with invalid fields is emitted as {@link
  * PairFrame.Refused} and decoding continues. A wrong magic number, an unknown type or a length
@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PairDecoder {
   private final byte[] frame = new byte[MAX_FRAME];
-  private final PairFields fields = new PairFields();
-  private int held;
+  private final LegacyFrameParser fields = new LegacyFrameParser();
+  private int bufferedBytes;
   private int length;
   private int toSkip;
   private long offset;
@@ -35,7 +35,7 @@ public final class PairDecoder {
    * stream means truncation.
    */
   public int incomplete() {
-    return toSkip > 0 ? length - toSkip : held;
+    return toSkip > 0 ? length - toSkip : bufferedBytes;
   }
 
   /**
@@ -52,24 +52,24 @@ public final class PairDecoder {
     while (in.hasRemaining()) {
       if (toSkip > 0) {
         skip(in, out);
-      } else if (held < HEAD_BYTES) {
-        take(in, HEAD_BYTES);
-        if (held == HEAD_BYTES) {
-          head(out);
+      } else if (bufferedBytes < HEADER_BYTES) {
+        bufferUpTo(in, HEADER_BYTES);
+        if (bufferedBytes == HEADER_BYTES) {
+          parseHeader(out);
         }
       } else {
-        take(in, length);
-        if (held == length) {
-          whole(fields.read(frame, length, offset), out);
+        bufferUpTo(in, length);
+        if (bufferedBytes == length) {
+          emitFrame(fields.parse(frame, length, offset), out);
         }
       }
     }
   }
 
-  private void take(ByteBuffer in, int until) {
-    int part = Math.min(in.remaining(), until - held);
-    in.get(frame, held, part);
-    held += part;
+  private void bufferUpTo(ByteBuffer in, int until) {
+    int part = Math.min(in.remaining(), until - bufferedBytes);
+    in.get(frame, bufferedBytes, part);
+    bufferedBytes += part;
   }
 
   private void skip(ByteBuffer in, Consumer<PairFrame> out) {
@@ -77,42 +77,43 @@ public final class PairDecoder {
     in.position(in.position() + part);
     toSkip -= part;
     if (toSkip == 0) {
-      whole(new PairFrame.Refused(frame[2] & 0xff, "too-long", offset), out);
+      emitFrame(new PairFrame.Refused(frame[2] & 0xff, "too-long", offset), out);
     }
   }
 
   /** Validates the buffered frame header and reads the frame length. */
-  private void head(Consumer<PairFrame> out) throws MalformedFrameException {
-    if ((frame[0] & 0xff) != PairFormat.MAGIC_0 || (frame[1] & 0xff) != PairFormat.MAGIC_1) {
-      throw end("does not begin with the magic bytes ef ab");
+  private void parseHeader(Consumer<PairFrame> out) throws MalformedFrameException {
+    if ((frame[0] & 0xff) != LegacyFrameFormat.MAGIC_0
+        || (frame[1] & 0xff) != LegacyFrameFormat.MAGIC_1) {
+      throw fail("does not begin with the magic bytes ef ab");
     }
     int type = frame[2] & 0xff;
-    if (type == 0 || type > PairFormat.LAST_TYPE) {
-      throw end("has the unknown type " + type);
+    if (type == 0 || type > LegacyFrameFormat.LAST_TYPE) {
+      throw fail("has the unknown type " + type);
     }
-    int said = frame[3] & 0xff | (frame[4] & 0xff) << 8;
-    boolean bare =
-        type == PairFormat.TYPE_CONNECT
-            || type == PairFormat.TYPE_DISCONNECT
-            || type == PairFormat.TYPE_SYNC_REQUEST;
-    if (said < HEAD_BYTES && !(bare && said == 0)) {
-      throw end("has the invalid length " + said);
+    int declaredLength = frame[3] & 0xff | (frame[4] & 0xff) << 8;
+    boolean headerOnly =
+        type == LegacyFrameFormat.TYPE_CONNECT
+            || type == LegacyFrameFormat.TYPE_DISCONNECT
+            || type == LegacyFrameFormat.TYPE_SYNC_REQUEST;
+    if (declaredLength < HEADER_BYTES && !(headerOnly && declaredLength == 0)) {
+      throw fail("has the invalid length " + declaredLength);
     }
-    length = Math.max(HEAD_BYTES, said);
-    if (length == HEAD_BYTES) {
-      whole(fields.read(frame, length, offset), out);
+    length = Math.max(HEADER_BYTES, declaredLength);
+    if (length == HEADER_BYTES) {
+      emitFrame(fields.parse(frame, length, offset), out);
     } else if (length > MAX_FRAME) {
-      toSkip = length - HEAD_BYTES;
+      toSkip = length - HEADER_BYTES;
     }
   }
 
-  private void whole(PairFrame made, Consumer<PairFrame> out) {
+  private void emitFrame(PairFrame made, Consumer<PairFrame> out) {
     offset += length;
-    held = 0;
+    bufferedBytes = 0;
     out.accept(made);
   }
 
-  private MalformedFrameException end(String what) {
+  private MalformedFrameException fail(String what) {
     MalformedFrameException made = new MalformedFrameException(offset, what);
     fault = made;
     return made;

@@ -14,10 +14,10 @@ import java.util.Optional;
  */
 public final class PairEncoder {
   /** The maximum length of a frame, in bytes. */
-  public static final int MAX_FRAME = PairFormat.MAX_FRAME;
+  public static final int MAX_FRAME = LegacyFrameFormat.MAX_FRAME;
 
   /** The maximum number of timestamps in one xt_recent frame. */
-  public static final int MAX_STAMPS = PairFormat.MAX_STAMPS;
+  public static final int MAX_STAMPS = LegacyFrameFormat.MAX_STAMPS;
 
   /**
    * A legacy backup passes only the low 8 bits of an ID to Pound, so a larger ID would select the
@@ -29,7 +29,7 @@ public final class PairEncoder {
 
   /** Appends the request with which a backup asks for a full dump followed by live changes. */
   public static void syncRequest(ByteBuffer to) {
-    head(PairFormat.TYPE_SYNC_REQUEST, to);
+    writeHeader(LegacyFrameFormat.TYPE_SYNC_REQUEST, to);
   }
 
   /**
@@ -68,26 +68,27 @@ public final class PairEncoder {
 
   /** Appends a frame that adds or updates a Pound session. */
   public static void session(HttpSession session, ByteBuffer to) {
-    int from = http(PairFormat.ACTION_ADD, session.key(), session.backend(), to);
+    int from =
+        beginSessionFrame(LegacyFrameFormat.ACTION_ADD, session.key(), session.backend(), to);
     to.put((byte) session.address().length());
     session.address().writeTo(to);
-    u64(Math.floorDiv(session.lastAccessMs(), 1000L), to);
-    end(from, to);
+    writeU64(Math.floorDiv(session.lastAccessMs(), 1000L), to);
+    writeLength(from, to);
   }
 
   /** Appends a frame that deletes a Pound session. */
   public static void sessionGone(HttpKey key, ByteBuffer to) {
-    end(http(PairFormat.ACTION_DELETE, key, 0, to), to);
+    writeLength(beginSessionFrame(LegacyFrameFormat.ACTION_DELETE, key, 0, to), to);
   }
 
   /** Appends a frame that deletes all sessions of a farm. */
   public static void farmCleared(String farm, ByteBuffer to) {
-    int from = farm(PairFormat.ACTION_CLEAR, farm, to);
+    int from = beginFarmFrame(LegacyFrameFormat.ACTION_CLEAR, farm, to);
     for (int i = 0; i < 3; i++) {
-      u32(0, to);
+      writeU32(0, to);
     }
     to.put((byte) 0);
-    end(from, to);
+    writeLength(from, to);
   }
 
   /**
@@ -96,20 +97,20 @@ public final class PairEncoder {
    * @param jiffies 1 to {@value #MAX_STAMPS} timestamps, oldest first
    */
   public static void entry(RecentKey key, int ttl, long[] jiffies, ByteBuffer to) {
-    int from = recent(PairFormat.RECENT_UPDATE, key, to);
+    int from = beginRecentFrame(LegacyFrameFormat.RECENT_UPDATE, key, to);
     to.put((byte) jiffies.length).put((byte) ttl).put((byte) jiffies.length);
     for (long stamp : jiffies) {
-      u64(stamp, to);
+      writeU64(stamp, to);
     }
-    table(key.table(), to);
-    end(from, to);
+    writeTableName(key.table(), to);
+    writeLength(from, to);
   }
 
   /** Appends a frame that deletes an xt_recent entry. */
   public static void entryGone(RecentKey key, ByteBuffer to) {
-    int from = recent(PairFormat.RECENT_DELETE, key, to);
-    table(key.table(), to);
-    end(from, to);
+    int from = beginRecentFrame(LegacyFrameFormat.RECENT_DELETE, key, to);
+    writeTableName(key.table(), to);
+    writeLength(from, to);
   }
 
   /**
@@ -117,60 +118,60 @@ public final class PairEncoder {
    * frame, but never sends it.
    */
   public static void tableFlushed(String table, ByteBuffer to) {
-    int from = head(PairFormat.TYPE_RECENT, to);
-    to.put((byte) PairFormat.RECENT_FLUSH);
-    table(table, to);
-    end(from, to);
+    int from = writeHeader(LegacyFrameFormat.TYPE_RECENT, to);
+    to.put((byte) LegacyFrameFormat.RECENT_FLUSH);
+    writeTableName(table, to);
+    writeLength(from, to);
   }
 
-  private static int http(int action, HttpKey key, long backend, ByteBuffer to) {
-    int from = farm(action, key.farm(), to);
-    u32(key.listener(), to);
-    u32(key.service(), to);
-    u32(backend, to);
+  private static int beginSessionFrame(int action, HttpKey key, long backend, ByteBuffer to) {
+    int from = beginFarmFrame(action, key.farm(), to);
+    writeU32(key.listener(), to);
+    writeU32(key.service(), to);
+    writeU32(backend, to);
     to.put((byte) key.key().length());
     key.key().writeTo(to);
     return from;
   }
 
-  private static int farm(int action, String farm, ByteBuffer to) {
-    int from = head(PairFormat.TYPE_HTTP, to);
+  private static int beginFarmFrame(int action, String farm, ByteBuffer to) {
+    int from = writeHeader(LegacyFrameFormat.TYPE_HTTP, to);
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     to.put((byte) action).put((byte) name.length).put(name);
     return from;
   }
 
-  private static int recent(int action, RecentKey key, ByteBuffer to) {
-    int from = head(PairFormat.TYPE_RECENT, to);
-    to.put((byte) action).put((byte) PairFormat.FAMILY_IPV4);
+  private static int beginRecentFrame(int action, RecentKey key, ByteBuffer to) {
+    int from = writeHeader(LegacyFrameFormat.TYPE_RECENT, to);
+    to.put((byte) action).put((byte) LegacyFrameFormat.FAMILY_IPV4);
     key.address().writeTo(to);
     return from;
   }
 
-  private static void table(String table, ByteBuffer to) {
+  private static void writeTableName(String table, ByteBuffer to) {
     byte[] name = table.getBytes(StandardCharsets.UTF_8);
     to.put((byte) (name.length + 1)).put(name);
   }
 
-  private static int head(int type, ByteBuffer to) {
+  private static int writeHeader(int type, ByteBuffer to) {
     int from = to.position();
-    to.put((byte) PairFormat.MAGIC_0).put((byte) PairFormat.MAGIC_1).put((byte) type);
+    to.put((byte) LegacyFrameFormat.MAGIC_0).put((byte) LegacyFrameFormat.MAGIC_1).put((byte) type);
     to.put((byte) 0).put((byte) 0);
     return from;
   }
 
-  private static void end(int from, ByteBuffer to) {
+  private static void writeLength(int from, ByteBuffer to) {
     int length = to.position() - from;
     to.put(from + 3, (byte) length).put(from + 4, (byte) (length >> 8));
   }
 
-  private static void u32(long value, ByteBuffer to) {
+  private static void writeU32(long value, ByteBuffer to) {
     to.put((byte) value).put((byte) (value >> 8));
     to.put((byte) (value >> 16)).put((byte) (value >> 24));
   }
 
-  private static void u64(long value, ByteBuffer to) {
-    u32(value, to);
-    u32(value >>> 32, to);
+  private static void writeU64(long value, ByteBuffer to) {
+    writeU32(value, to);
+    writeU32(value >>> 32, to);
   }
 }

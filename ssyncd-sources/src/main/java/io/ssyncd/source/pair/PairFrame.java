@@ -50,8 +50,8 @@ public sealed interface PairFrame {
    * @param key the table and IPv4 address
    * @param ttl 0 to 255
    * @param index the ring buffer position for the next timestamp; not always reliable
-   * @param jiffies 1 to {@value PairFormat#MAX_STAMPS} timestamps in the master's jiffies, in ring
-   *     buffer order
+   * @param jiffies 1 to {@value LegacyFrameFormat#MAX_STAMPS} timestamps in the master's jiffies,
+   *     in ring buffer order
    */
   record Entry(RecentKey key, int ttl, int index, long... jiffies) implements PairFrame {
     public Entry {

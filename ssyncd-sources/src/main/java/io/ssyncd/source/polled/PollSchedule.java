@@ -24,7 +24,7 @@ public final class PollSchedule {
   static final double HINT_SHARE = 0.02;
 
   /** After this many scans without a change, a table returns to the normal scan interval. */
-  static final int QUIET_LOOKS = 10;
+  static final int QUIET_SCANS = 10;
 
   /**
    * The highest CPU cost of a scan for which a table counts as cheap, about 10,000 entries on
@@ -58,7 +58,7 @@ public final class PollSchedule {
   public static final long SHORTEST_NANOS = 10_000_000;
 
   private static final long LONGEST_SLACK_NANOS = 50_000_000;
-  private static final int FASTER = 4;
+  private static final int ACTIVE_SPEEDUP = 4;
   private static final long BUSY_NANOS = 50_000_000;
 
   private final long intervalNanos;
@@ -93,20 +93,20 @@ public final class PollSchedule {
    * Returns how many nanoseconds to sleep until one of the tables is due. The sleep may be longer
    * by up to an eighth of a table's interval, to batch scans, except after a {@link #hint}.
    *
-   * @param most the upper limit for the result
+   * @param maxNanos the upper limit for the result
    */
-  public long idle(Set<String> names, long now, long most) {
-    long idle = most;
+  public long idle(Set<String> names, long now, long maxNanos) {
+    long idle = maxNanos;
     for (String name : names) {
       Timing timing = tables.get(name);
-      long slack = timing == null || timing.hinted ? SHORTEST_NANOS : slack(timing);
+      long slack = timing == null || timing.hinted ? SHORTEST_NANOS : batchingSlackNanos(timing);
       idle = Math.min(idle, Math.max(slack, due(name, now) - now));
     }
     return idle;
   }
 
-  private long slack(Timing timing) {
-    long eighth = (long) alone(timing) / 8;
+  private long batchingSlackNanos(Timing timing) {
+    long eighth = (long) standaloneIntervalNanos(timing) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
 
@@ -116,17 +116,17 @@ public final class PollSchedule {
    */
   public void read(String table, long now, long costNanos, boolean changed) {
     Timing timing = tables.computeIfAbsent(table, name -> new Timing());
-    if (timing.looks == 0) {
-      timing.hintsFrom = now;
+    if (timing.scans == 0) {
+      timing.nextHintAllowedNanos = now;
     }
-    timing.took(costNanos);
-    timing.lookedAt = now;
+    timing.recordCost(costNanos);
+    timing.lastScanNanos = now;
     if (timing.hinted) {
       timing.hinted = false;
-      timing.hintsFrom = now + hintPause();
+      timing.nextHintAllowedNanos = now + hintCooldownNanos();
     }
-    timing.quietLooks = changed ? 0 : Math.min(QUIET_LOOKS, timing.quietLooks + 1);
-    timing.due = now + pause(timing);
+    timing.unchangedScans = changed ? 0 : Math.min(QUIET_SCANS, timing.unchangedScans + 1);
+    timing.due = now + scanIntervalNanos(timing);
   }
 
   /** Schedules a retry after the configured interval for a table that could not be read. */
@@ -149,7 +149,9 @@ public final class PollSchedule {
     for (Map.Entry<String, Timing> each : tables.entrySet()) {
       Timing timing = each.getValue();
       if (isCheap(each.getKey())) {
-        long earliest = later(now, later(timing.lookedAt + SHORTEST_NANOS, timing.hintsFrom));
+        long earliest =
+            laterOf(
+                now, laterOf(timing.lastScanNanos + SHORTEST_NANOS, timing.nextHintAllowedNanos));
         if (earliest - timing.due < 0) {
           timing.due = earliest;
           timing.hinted = true;
@@ -161,11 +163,11 @@ public final class PollSchedule {
   /** Returns whether the table's measured scan cost is at most 5 ms of CPU time. */
   public boolean isCheap(String table) {
     Timing timing = tables.get(table);
-    return timing != null && timing.looks > 0 && timing.cost() <= CHEAP_NANOS;
+    return timing != null && timing.scans > 0 && timing.cost() <= CHEAP_NANOS;
   }
 
   /** Returns the minimum time between early scans that keeps them within {@link #HINT_SHARE}. */
-  private long hintPause() {
+  private long hintCooldownNanos() {
     double all = 0;
     for (Timing each : tables.values()) {
       all += each.cost() <= CHEAP_NANOS ? each.cost() : 0;
@@ -173,7 +175,7 @@ public final class PollSchedule {
     return (long) (all / HINT_SHARE);
   }
 
-  private static long later(long one, long other) {
+  private static long laterOf(long one, long other) {
     return one - other > 0 ? one : other;
   }
 
@@ -185,16 +187,18 @@ public final class PollSchedule {
   /** Returns the current interval between scans of the table, or 0 for an unknown table. */
   public long pauseNanos(String table) {
     Timing timing = tables.get(table);
-    return timing == null ? 0 : pause(timing);
+    return timing == null ? 0 : scanIntervalNanos(timing);
   }
 
   /** Returns the scan cost and scan interval of the most expensive table. */
   public Pace pace() {
-    Timing dearest = null;
+    Timing slowest = null;
     for (Timing each : tables.values()) {
-      dearest = dearest == null || each.cost() > dearest.cost() ? each : dearest;
+      slowest = slowest == null || each.cost() > slowest.cost() ? each : slowest;
     }
-    return dearest == null ? Pace.NONE : new Pace((long) dearest.cost(), pause(dearest));
+    return slowest == null
+        ? Pace.NONE
+        : new Pace((long) slowest.cost(), scanIntervalNanos(slowest));
   }
 
   /**
@@ -212,20 +216,20 @@ public final class PollSchedule {
    * Returns a table's scan interval, stretched so that one table uses at most half of the CPU
    * budget and all tables together stay within it.
    */
-  private long pause(Timing timing) {
+  private long scanIntervalNanos(Timing timing) {
     double share = 0;
     for (Timing each : tables.values()) {
-      share += each.cost() / alone(each);
+      share += each.cost() / standaloneIntervalNanos(each);
     }
-    long pause = (long) (alone(timing) * Math.max(1, share / maxShare));
+    long pause = (long) (standaloneIntervalNanos(timing) * Math.max(1, share / maxShare));
     long warmUp = Math.max(WARM_UP_NANOS, (long) (timing.cost() / WARM_UP_SHARE));
-    return timing.looks < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
+    return timing.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
-  private double alone(Timing timing) {
+  private double standaloneIntervalNanos(Timing timing) {
     long wanted =
-        timing.quietLooks < QUIET_LOOKS
-            ? Math.max(SHORTEST_NANOS, intervalNanos / FASTER)
+        timing.unchangedScans < QUIET_SCANS
+            ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)
             : intervalNanos;
     return Math.max(wanted, timing.cost() / (maxShare / 2));
   }
@@ -233,22 +237,22 @@ public final class PollSchedule {
   private static final class Timing {
     private final long[] costs = new long[LOOKS_WEIGHED];
     private long cost;
-    int looks;
-    long lookedAt;
+    int scans;
+    long lastScanNanos;
     long due;
-    int quietLooks;
+    int unchangedScans;
 
     /** Whether a change hint brought the next scan forward. */
     boolean hinted;
 
     /** The earliest time at which a change hint may trigger another scan. */
-    long hintsFrom;
+    long nextHintAllowedNanos;
 
-    void took(long nanos) {
-      costs[looks % LOOKS_WEIGHED] = nanos;
-      looks = looks == 2 * LOOKS_WEIGHED ? LOOKS_WEIGHED + 1 : looks + 1;
+    void recordCost(long nanos) {
+      costs[scans % LOOKS_WEIGHED] = nanos;
+      scans = scans == 2 * LOOKS_WEIGHED ? LOOKS_WEIGHED + 1 : scans + 1;
       cost = Long.MAX_VALUE;
-      for (int i = 0; i < Math.min(looks, LOOKS_WEIGHED); i++) {
+      for (int i = 0; i < Math.min(scans, LOOKS_WEIGHED); i++) {
         cost = Math.min(cost, costs[i]);
       }
     }

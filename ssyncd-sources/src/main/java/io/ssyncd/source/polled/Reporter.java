@@ -31,8 +31,8 @@ public final class Reporter {
   private final Intake intake;
   private final SourceHealth health;
   private final Set<SessionKey> deletions = new LinkedHashSet<>();
-  private boolean silent;
-  private boolean dropped;
+  private boolean stopped;
+  private boolean overflowed;
 
   /** Creates a publisher for one run of a poller. */
   public Reporter(Intake intake, SourceHealth health) {
@@ -52,19 +52,19 @@ public final class Reporter {
 
   /** Stops publishing. No change reaches the ingest queue after this method returns. */
   public synchronized void silence() {
-    silent = true;
+    stopped = true;
   }
 
   /** Returns whether {@link #silence} has stopped this publisher. */
   public synchronized boolean isSilent() {
-    return silent;
+    return stopped;
   }
 
   /**
    * Returns whether the ingest queue has overflowed and {@link #resume} has not been called since.
    */
   public synchronized boolean isDropped() {
-    return dropped;
+    return overflowed;
   }
 
   /** Reports a new or changed record. Returns false if this publisher has been stopped. */
@@ -76,7 +76,7 @@ public final class Reporter {
   /** Reports a deleted record. Returns false if this publisher has been stopped. */
   public synchronized boolean delete(SessionKey key) {
     if (isStandby()) {
-      return !silent;
+      return !stopped;
     }
     if (deletions.size() >= MAX_DELETIONS) {
       health.warn(
@@ -107,7 +107,7 @@ public final class Reporter {
 
   /** Forgets the deletions that are now visible in the replicated state. */
   public synchronized void confirm() {
-    if (!deletions.isEmpty() && !silent) {
+    if (!deletions.isEmpty() && !stopped) {
       TableView table = intake.table();
       deletions.removeIf(key -> table.get(key) == null);
       if (deletions.isEmpty()) {
@@ -121,9 +121,9 @@ public final class Reporter {
    * overflow.
    */
   public synchronized void resume() {
-    dropped = false;
+    overflowed = false;
     for (SessionKey key : List.copyOf(deletions)) {
-      if (!offer(new Mutation.Delete(key)) || dropped) {
+      if (!offer(new Mutation.Delete(key)) || overflowed) {
         return;
       }
     }
@@ -134,18 +134,18 @@ public final class Reporter {
    * re-created.
    */
   public synchronized void replaced() {
-    if (!silent) {
+    if (!stopped) {
       intake.replaced();
     }
   }
 
   private boolean offer(Mutation mutation) {
-    if (silent) {
+    if (stopped) {
       return false;
     }
     health.event();
-    if (!intake.offer(mutation) && !dropped) {
-      dropped = true;
+    if (!intake.offer(mutation) && !overflowed) {
+      overflowed = true;
       log.info(
           "The queue of changes waiting for the Raft log is full, so changes to records of the kind"
               + " {} were dropped. A full resync will follow when the queue drains.",

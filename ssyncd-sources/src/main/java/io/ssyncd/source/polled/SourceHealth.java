@@ -13,20 +13,20 @@ import java.util.concurrent.atomic.AtomicLong;
 /** Holds the warnings and counters of a polling source, for status output. Thread-safe. */
 public final class SourceHealth {
   /** The maximum number of tables that are listed individually for one warning code. */
-  static final int NAMED = 5;
+  static final int MAX_WARNINGS_PER_CODE = 5;
 
-  private static final Duration SLOW = Duration.ofSeconds(5);
+  private static final Duration DEFAULT_SLOW_INTERVAL = Duration.ofSeconds(5);
 
   private final long slowNanos;
 
   private final SortedMap<String, SortedMap<String, String>> warnings = new TreeMap<>();
   private final AtomicLong events = new AtomicLong();
-  private final AtomicLong looks = new AtomicLong();
+  private final AtomicLong scans = new AtomicLong();
   private volatile boolean connected;
 
   /** Creates an instance that warns about tables with a scan interval above 5 s. */
   public SourceHealth() {
-    this(SLOW);
+    this(DEFAULT_SLOW_INTERVAL);
   }
 
   /**
@@ -50,12 +50,12 @@ public final class SourceHealth {
 
   /** Counts one completed scan of a table. */
   public void look() {
-    looks.incrementAndGet();
+    scans.incrementAndGet();
   }
 
   /** Returns the number of scans since this process started. */
   public long looks() {
-    return looks.get();
+    return scans.get();
   }
 
   /** Records whether the kernel tables are readable. */
@@ -122,19 +122,22 @@ public final class SourceHealth {
   }
 
   /**
-   * Returns the active warnings: at most {@value #NAMED} per code, plus one that counts the rest.
+   * Returns the active warnings: at most {@value #MAX_WARNINGS_PER_CODE} per code, plus one that
+   * counts the rest.
    */
   public synchronized List<Warning> warnings() {
     List<Warning> now = new ArrayList<>();
     warnings.forEach(
         (code, bySubject) -> {
-          bySubject.values().stream().limit(NAMED).forEach(t -> now.add(new Warning(code, t)));
-          if (bySubject.size() > NAMED) {
+          bySubject.values().stream()
+              .limit(MAX_WARNINGS_PER_CODE)
+              .forEach(t -> now.add(new Warning(code, t)));
+          if (bySubject.size() > MAX_WARNINGS_PER_CODE) {
             now.add(
                 new Warning(
                     code,
                     "The same warning applies to "
-                        + (bySubject.size() - NAMED)
+                        + (bySubject.size() - MAX_WARNINGS_PER_CODE)
                         + " more tables or maps."));
           }
         });

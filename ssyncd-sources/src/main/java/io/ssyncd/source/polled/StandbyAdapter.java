@@ -12,15 +12,15 @@ import java.util.function.Predicate;
  * ignores deletions, clears and write-back requests.
  */
 public final class StandbyAdapter implements Intake {
-  private final StandbyIntake to;
+  private final StandbyIntake target;
   private final long sinceMs;
   private final Predicate<SessionRecord> fromClient;
 
   /**
    * @param fromClient returns false for a record that standby sync may have written itself
    */
-  public StandbyAdapter(StandbyIntake to, long sinceMs, Predicate<SessionRecord> fromClient) {
-    this.to = to;
+  public StandbyAdapter(StandbyIntake target, long sinceMs, Predicate<SessionRecord> fromClient) {
+    this.target = target;
     this.sinceMs = sinceMs;
     this.fromClient = fromClient;
   }
@@ -30,14 +30,14 @@ public final class StandbyAdapter implements Intake {
     if (mutation instanceof Mutation.Put put
         && put.session().usedMs() >= sinceMs
         && fromClient.test(put.session())) {
-      to.offer(put.session());
+      target.offer(put.session());
     }
     return true;
   }
 
   @Override
   public TableView table() {
-    return to.table();
+    return target.table();
   }
 
   @Override

@@ -20,10 +20,10 @@ final class BackendAddress {
     if (text.isEmpty() || text.length() > MAX_CHARS) {
       return Optional.empty();
     }
-    return text.indexOf(':') < 0 ? ipv4(text) : ipv6(text);
+    return text.indexOf(':') < 0 ? parseIpv4(text) : parseIpv6(text);
   }
 
-  private static Optional<InetAddress> ipv4(String text) {
+  private static Optional<InetAddress> parseIpv4(String text) {
     String[] parts = text.split("\\.", -1);
     byte[] bytes = new byte[4];
     if (parts.length != bytes.length) {
@@ -45,7 +45,7 @@ final class BackendAddress {
     return of(bytes);
   }
 
-  private static Optional<InetAddress> ipv6(String text) {
+  private static Optional<InetAddress> parseIpv6(String text) {
     int zone = text.indexOf('%');
     String plain = zone < 0 ? text : text.substring(0, zone);
     boolean literal =

@@ -130,14 +130,14 @@ public record FarmConfig(
     public boolean isAnnouncedAs(Bytes announced) {
       String text = announced.latin1();
       return switch (kind) {
-        case NUMERIC -> text.equals(address) || isSame(BackendAddress.parse(text));
+        case NUMERIC -> text.equals(address) || hasAddress(BackendAddress.parse(text));
         case NAMED -> BackendAddress.parse(text).isPresent();
         case SOCKET -> text.startsWith(SOCKET_FAMILY);
         case REDIRECT -> text.equals(address);
       };
     }
 
-    private boolean isSame(Optional<InetAddress> other) {
+    private boolean hasAddress(Optional<InetAddress> other) {
       return other.isPresent() && other.equals(BackendAddress.parse(address));
     }
   }
@@ -188,7 +188,7 @@ public record FarmConfig(
    * @return empty if the session may be written
    */
   public Optional<Reason> refusal(HttpSession session, long nowMs) {
-    Optional<Reason> misplaced = misplacement(session);
+    Optional<Reason> misplaced = findPositionMismatch(session);
     if (misplaced.isPresent()) {
       return misplaced;
     }
@@ -210,7 +210,7 @@ public record FarmConfig(
    * Returns why the session's listener, service or backend position does not match this
    * configuration, or empty if all match.
    */
-  Optional<Reason> misplacement(HttpSession session) {
+  Optional<Reason> findPositionMismatch(HttpSession session) {
     HttpKey key = session.key();
     if (key.listener() >= listeners.size()) {
       return Optional.of(Reason.UNKNOWN_LISTENER);

@@ -38,28 +38,28 @@ final class FarmConfigReader {
   private static final Set<String> REDIRECT_STATUS = Set.of("301", "302", "307");
 
   private final Path file;
-  private final ConfigLines lines;
-  private final SessionsDigest digest = new SessionsDigest();
+  private final PoundConfigLineReader lines;
+  private final PoundConfigDigest digest = new PoundConfigDigest();
   private final List<String> unknown = new ArrayList<>();
 
-  private final List<ServiceNames> names = new ArrayList<>();
+  private final List<PoundServiceIdentity> names = new ArrayList<>();
   private final List<Backend> globalBackends = new ArrayList<>();
 
   /** The current global IgnoreCase setting, which applies to the URL patterns of later services. */
-  private boolean anyCase;
+  private boolean ignoreCase;
 
   /** A parsed Service block, with the strings that identify the service and its backends. */
-  private record Described(
+  private record ParsedService(
       Service service, boolean disabled, String requests, List<String> backends) {}
 
   /** The settings of a Session block in pound.cfg. */
-  private record Persistence(SessionType type, int ttlSeconds, String id) {
-    static final Persistence NONE = new Persistence(SessionType.NONE, 0, "");
+  private record SessionSettings(SessionType type, int ttlSeconds, String id) {
+    static final SessionSettings NONE = new SessionSettings(SessionType.NONE, 0, "");
   }
 
   FarmConfigReader(Path file) throws FarmConfigException {
     this.file = file;
-    this.lines = new ConfigLines(file);
+    this.lines = new PoundConfigLineReader(file);
   }
 
   PoundFarm read() throws FarmConfigException {
@@ -67,21 +67,21 @@ final class FarmConfigReader {
     String user = "";
     List<Listener> listeners = new ArrayList<>();
     boolean globalSessions = false;
-    for (ConfigLine line = lines.next(); line != null; line = lines.next()) {
-      switch (line.name()) {
-        case "name" -> name = farmName(line);
-        case "user" -> user = ConfigLine.utf8(line.quoted());
-        case "listenhttp", "listenhttps" -> listeners.add(listener(line, listeners.size()));
+    for (PoundConfigLine line = lines.next(); line != null; line = lines.next()) {
+      switch (line.lowerCaseDirective()) {
+        case "name" -> name = parseFarmName(line);
+        case "user" -> user = PoundConfigLine.decodeAsUtf8(line.quotedArgument());
+        case "listenhttp", "listenhttps" -> listeners.add(parseListener(line, listeners.size()));
         case "service" -> {
-          Service global = service(line).service();
-          digest.global();
+          Service global = parseService(line).service();
+          digest.endGlobalService();
           if (global.keepsSessions()) {
             globalSessions = true;
             globalBackends.addAll(global.backends());
           }
         }
-        case "ignorecase" -> anyCase = line.isOne();
-        default -> passOver(line, null);
+        case "ignorecase" -> ignoreCase = line.isOne();
+        default -> skipDirective(line, null);
       }
     }
     FarmConfig config =
@@ -92,79 +92,90 @@ final class FarmConfigReader {
             listeners,
             globalSessions,
             lines.newestModification(),
-            digest.text(),
+            digest.toHex(),
             unknown);
-    return new PoundFarm(config, names, globalBackends, lines.said(), lines.newestChange());
+    return new PoundFarm(
+        config, names, globalBackends, lines.sessionRelevantText(), lines.newestChange());
   }
 
   /** Parses the Name directive. As in Pound, trailing blanks are part of the name. */
-  private static String farmName(ConfigLine line) throws FarmConfigException {
+  private static String parseFarmName(PoundConfigLine line) throws FarmConfigException {
     try {
-      return Scope.farm(ConfigLine.utf8(line.rest())).name();
+      return Scope.farm(PoundConfigLine.decodeAsUtf8(line.rest())).name();
     } catch (IllegalArgumentException e) {
-      throw line.wrong(String.valueOf(e.getMessage()));
+      throw line.syntaxError(String.valueOf(e.getMessage()));
     }
   }
 
-  private Listener listener(ConfigLine block, int position) throws FarmConfigException {
-    block.requireAlone();
+  private Listener parseListener(PoundConfigLine block, int position) throws FarmConfigException {
+    block.requireNoArgument();
     String address = "";
     int port = 0;
-    List<Described> services = new ArrayList<>();
-    for (ConfigLine line = within(block); !isEnd(line); line = within(block)) {
-      switch (line.name()) {
-        case "address" -> address = line.word();
-        case "port" -> port = line.number(1, 65_535);
-        case "service" -> services.add(service(line));
-        default -> passOver(line, block);
+    List<ParsedService> services = new ArrayList<>();
+    for (PoundConfigLine line = nextLineInBlock(block);
+        !isEnd(line);
+        line = nextLineInBlock(block)) {
+      switch (line.lowerCaseDirective()) {
+        case "address" -> address = line.wordArgument();
+        case "port" -> port = line.intArgument(1, 65_535);
+        case "service" -> services.add(parseService(line));
+        default -> skipDirective(line, block);
       }
     }
     require(!address.isEmpty(), block, "Address");
     require(port != 0, block, "Port");
-    digest.listener(port);
+    digest.endListener(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
-      Described each = services.get(s);
+      ParsedService each = services.get(s);
       String name = each.service().name();
       names.add(
-          new ServiceNames(
+          new PoundServiceIdentity(
               position, port, address, s, name, each.disabled(), each.requests(), each.backends()));
     }
-    return new Listener(host + ":" + port, services.stream().map(Described::service).toList());
+    return new Listener(host + ":" + port, services.stream().map(ParsedService::service).toList());
   }
 
-  private Described service(ConfigLine block) throws FarmConfigException {
-    String name = block.value().isEmpty() ? "" : ConfigLine.utf8(block.quoted());
-    Persistence sessions = Persistence.NONE;
+  private ParsedService parseService(PoundConfigLine block) throws FarmConfigException {
+    String name =
+        block.value().isEmpty() ? "" : PoundConfigLine.decodeAsUtf8(block.quotedArgument());
+    SessionSettings sessions = SessionSettings.NONE;
     List<Backend> backends = new ArrayList<>();
-    List<String> known = new ArrayList<>();
+    List<String> backendIdentities = new ArrayList<>();
     SortedSet<String> requests = new TreeSet<>();
-    boolean anyCaseHere = anyCase;
+    boolean serviceIgnoreCase = ignoreCase;
     boolean disabled = false;
-    for (ConfigLine line = within(block); !isEnd(line); line = within(block)) {
-      switch (line.name()) {
+    for (PoundConfigLine line = nextLineInBlock(block);
+        !isEnd(line);
+        line = nextLineInBlock(block)) {
+      switch (line.lowerCaseDirective()) {
         case "backend" -> {
-          backends.add(backend(line));
-          known.add(ServiceNames.of(backends.get(backends.size() - 1), ""));
+          backends.add(parseBackend(line));
+          backendIdentities.add(
+              PoundServiceIdentity.backendIdentity(backends.get(backends.size() - 1), ""));
         }
         case "redirect", "redirectappend", "redirectdynamic" -> {
-          backends.add(redirect(line));
-          known.add(ServiceNames.of(Backend.REDIRECT, line.normal()));
+          backends.add(parseRedirect(line));
+          backendIdentities.add(
+              PoundServiceIdentity.backendIdentity(Backend.REDIRECT, line.normalized()));
         }
         case "emergency" ->
-            backend(line); // An Emergency backend has no position, so it is not added to the list.
+            parseBackend(
+                line); // An Emergency backend has no position, so it is not added to the list.
         case "session" -> {
           if (sessions.type() != SessionType.NONE) {
-            throw line.wrong("a second Session is not allowed in the " + opened(block));
+            throw line.syntaxError(
+                "a second Session is not allowed in the " + describeBlock(block));
           }
-          sessions = session(line);
+          sessions = parseSession(line);
         }
-        case "orurls" -> requests.add(orUrls(line) + (anyCaseHere ? " in any case" : ""));
-        case "url" -> requests.add(line.normal() + (anyCaseHere ? " in any case" : ""));
-        case "headrequire", "headdeny" -> requests.add(line.normal());
+        case "orurls" ->
+            requests.add(parseOrUrls(line) + (serviceIgnoreCase ? " in any case" : ""));
+        case "url" -> requests.add(line.normalized() + (serviceIgnoreCase ? " in any case" : ""));
+        case "headrequire", "headdeny" -> requests.add(line.normalized());
         case "disabled" -> disabled = line.isOne();
-        case "ignorecase" -> anyCaseHere = line.isOne();
-        default -> passOver(line, block);
+        case "ignorecase" -> serviceIgnoreCase = line.isOne();
+        default -> skipDirective(line, block);
       }
     }
     Service service =
@@ -173,21 +184,23 @@ final class FarmConfigReader {
     if (disabled) {
       requests.add("disabled");
     }
-    digest.service(service, sessions.id(), requests);
-    return new Described(service, disabled, all, known);
+    digest.addService(service, sessions.id(), requests);
+    return new ParsedService(service, disabled, all, backendIdentities);
   }
 
-  private Backend backend(ConfigLine block) throws FarmConfigException {
-    block.requireAlone();
+  private Backend parseBackend(PoundConfigLine block) throws FarmConfigException {
+    block.requireNoArgument();
     String address = "";
     int port = 0;
     boolean disabled = false;
-    for (ConfigLine line = within(block); !isEnd(line); line = within(block)) {
-      switch (line.name()) {
-        case "address" -> address = line.word();
-        case "port" -> port = line.number(1, 65_535);
-        case "disabled" -> disabled = line.flag();
-        default -> passOver(line, block);
+    for (PoundConfigLine line = nextLineInBlock(block);
+        !isEnd(line);
+        line = nextLineInBlock(block)) {
+      switch (line.lowerCaseDirective()) {
+        case "address" -> address = line.wordArgument();
+        case "port" -> port = line.intArgument(1, 65_535);
+        case "disabled" -> disabled = line.booleanArgument();
+        default -> skipDirective(line, block);
       }
     }
     require(!address.isEmpty(), block, "Address");
@@ -197,89 +210,93 @@ final class FarmConfigReader {
   }
 
   /** Parses a line {@code Redirect "URL"}, with an optional HTTP status before the URL. */
-  private static Backend redirect(ConfigLine line) throws FarmConfigException {
+  private static Backend parseRedirect(PoundConfigLine line) throws FarmConfigException {
     String rest = line.rest();
     boolean status = rest.length() > 3 && REDIRECT_STATUS.contains(rest.substring(0, 3));
-    ConfigLine url =
+    PoundConfigLine url =
         status
-            ? new ConfigLine(
+            ? new PoundConfigLine(
                 line.file(), line.number(), line.directive(), rest.substring(3).stripLeading())
             : line;
-    url.quoted();
+    url.quotedArgument();
     return Backend.REDIRECT;
   }
 
-  private Persistence session(ConfigLine block) throws FarmConfigException {
-    block.requireAlone();
+  private SessionSettings parseSession(PoundConfigLine block) throws FarmConfigException {
+    block.requireNoArgument();
     SessionType type = SessionType.NONE;
     int ttl = 0;
     String id = "";
-    for (ConfigLine line = within(block); !isEnd(line); line = within(block)) {
-      switch (line.name()) {
+    for (PoundConfigLine line = nextLineInBlock(block);
+        !isEnd(line);
+        line = nextLineInBlock(block)) {
+      switch (line.lowerCaseDirective()) {
         case "type" -> {
           if (type != SessionType.NONE) {
-            throw line.wrong("a second Type is not allowed in the " + opened(block));
+            throw line.syntaxError("a second Type is not allowed in the " + describeBlock(block));
           }
-          type = type(line);
+          type = parseSessionType(line);
         }
         case "ttl" -> {
-          ttl = line.number(Integer.MIN_VALUE, Integer.MAX_VALUE);
+          ttl = line.intArgument(Integer.MIN_VALUE, Integer.MAX_VALUE);
           if (ttl == 0) {
-            throw line.wrong("TTL must not be 0");
+            throw line.syntaxError("TTL must not be 0");
           }
         }
         case "id" -> {
           if (!type.hasId()) {
-            throw line.wrong("ID must come after Type COOKIE, URL or HEADER");
+            throw line.syntaxError("ID must come after Type COOKIE, URL or HEADER");
           }
-          id = line.quoted();
+          id = line.quotedArgument();
         }
-        default -> passOver(line, block);
+        default -> skipDirective(line, block);
       }
     }
     require(type != SessionType.NONE, block, "Type");
     require(ttl != 0, block, "TTL");
     require(!type.hasId() || !id.isEmpty(), block, "ID");
-    return new Persistence(type, ttl, id);
+    return new SessionSettings(type, ttl, id);
   }
 
-  private static SessionType type(ConfigLine line) throws FarmConfigException {
-    return SessionType.named(line.value())
-        .orElseThrow(() -> line.wrong("Type must be IP, COOKIE, URL, PARM, BASIC or HEADER"));
+  private static SessionType parseSessionType(PoundConfigLine line) throws FarmConfigException {
+    return SessionType.parse(line.value())
+        .orElseThrow(() -> line.syntaxError("Type must be IP, COOKIE, URL, PARM, BASIC or HEADER"));
   }
 
   /** Parses an OrURLs block, and returns its patterns sorted and joined by "or". */
-  private String orUrls(ConfigLine block) throws FarmConfigException {
-    block.requireAlone();
+  private String parseOrUrls(PoundConfigLine block) throws FarmConfigException {
+    block.requireNoArgument();
     SortedSet<String> patterns = new TreeSet<>();
-    for (ConfigLine line = within(block); !isEnd(line); line = within(block)) {
-      passOver(line, block);
-      patterns.add(line.normal());
+    for (PoundConfigLine line = nextLineInBlock(block);
+        !isEnd(line);
+        line = nextLineInBlock(block)) {
+      skipDirective(line, block);
+      patterns.add(line.normalized());
     }
     return String.join(" or ", patterns);
   }
 
   /** Returns the next line, and fails if the file ends before the block's End. */
-  private ConfigLine within(ConfigLine block) throws FarmConfigException {
-    ConfigLine line = lines.next();
+  private PoundConfigLine nextLineInBlock(PoundConfigLine block) throws FarmConfigException {
+    PoundConfigLine line = lines.next();
     if (line == null) {
-      throw block.wrong("the " + block.directive() + " block has no End");
+      throw block.syntaxError("the " + block.directive() + " block has no End");
     }
     return line;
   }
 
-  private static boolean isEnd(ConfigLine line) throws FarmConfigException {
-    if (!line.name().equals("end")) {
+  private static boolean isEnd(PoundConfigLine line) throws FarmConfigException {
+    if (!line.lowerCaseDirective().equals("end")) {
       return false;
     }
-    line.requireAlone();
+    line.requireNoArgument();
     return true;
   }
 
-  private static void require(boolean there, ConfigLine block, String what)
+  private static void require(boolean present, PoundConfigLine block, String what)
       throws FarmConfigException {
-    if (!there) {
-      throw block.wrong("the " + block.directive() + " block has no " + what);
+    if (!present) {
+      throw block.syntaxError("the " + block.directive() + " block has no " + what);
     }
   }
 
@@ -287,20 +304,21 @@ final class FarmConfigReader {
    * Skips an irrelevant directive. Fails on a structural directive, which indicates a missing or
    * misplaced End.
    */
-  private void passOver(ConfigLine line, @Nullable ConfigLine block) throws FarmConfigException {
-    if (STRUCTURE.contains(line.name())) {
-      throw line.wrong(
+  private void skipDirective(PoundConfigLine line, @Nullable PoundConfigLine block)
+      throws FarmConfigException {
+    if (STRUCTURE.contains(line.lowerCaseDirective())) {
+      throw line.syntaxError(
           line.directive()
               + (block == null
                   ? " is not allowed outside a block"
-                  : " is not allowed inside the " + opened(block)));
+                  : " is not allowed inside the " + describeBlock(block)));
     }
-    if (!KnownDirectives.has(line.directive()) && unknown.size() < FarmConfig.MAX_UNKNOWN) {
-      unknown.add(line.place() + ": " + ConfigLine.utf8(line.directive()));
+    if (!KnownDirectives.contains(line.directive()) && unknown.size() < FarmConfig.MAX_UNKNOWN) {
+      unknown.add(line.location() + ": " + PoundConfigLine.decodeAsUtf8(line.directive()));
     }
   }
 
-  private static String opened(ConfigLine block) {
+  private static String describeBlock(PoundConfigLine block) {
     return block.directive() + " block that starts on line " + block.number();
   }
 }

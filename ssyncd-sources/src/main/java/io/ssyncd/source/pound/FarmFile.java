@@ -27,22 +27,22 @@ import org.slf4j.LoggerFactory;
 public final class FarmFile {
   private static final Logger log = LoggerFactory.getLogger(FarmFile.class);
 
-  private static final long LEAST_ABSENT_MS = Duration.ofHours(24).toMillis();
+  private static final long MIN_FALLBACK_TTL_MS = Duration.ofHours(24).toMillis();
 
   private final String farm;
   private final Optional<Path> path;
-  private final ReadByPound readByPound;
-  private volatile Reading reading = new Reading(null, null);
-  private volatile @Nullable Bound bound;
+  private final LoadedPoundConfigTracker runningConfigs;
+  private volatile ReadResult lastRead = new ReadResult(null, null);
+  private volatile @Nullable ConnectedConfig connected;
 
   /** The last valid configuration, and the current problem with the file, if any. */
-  private record Reading(@Nullable PoundFarm farm, @Nullable Warning problem) {}
+  private record ReadResult(@Nullable PoundFarm farm, @Nullable Warning problem) {}
 
   /**
    * The connected Pound process and the configuration it loaded. The configuration is null if
    * unknown.
    */
-  private record Bound(Peer peer, @Nullable PoundFarm farm) {}
+  private record ConnectedConfig(Peer peer, @Nullable PoundFarm farm) {}
 
   /**
    * The configuration of a running Pound, or the reason why it is unknown.
@@ -66,61 +66,64 @@ public final class FarmFile {
    * Creates an instance without reading the file.
    *
    * @param path the pound.cfg, or empty if unknown
-   * @param kept a private directory for copies of the configuration that each running Pound loaded
+   * @param cacheDirectory a private directory for copies of the configuration that each running
+   *     Pound loaded
    */
-  public FarmFile(String farm, Optional<Path> path, Optional<Path> kept) {
+  public FarmFile(String farm, Optional<Path> path, Optional<Path> cacheDirectory) {
     this.farm = farm;
     this.path = path;
-    this.readByPound = new ReadByPound(kept.map(directory -> new KeptFarm(directory, farm)));
+    this.runningConfigs =
+        new LoadedPoundConfigTracker(
+            cacheDirectory.map(directory -> new FarmConfigCache(directory, farm)));
   }
 
   /** Reads the file again. A problem becomes a warning, and is logged once. */
   public synchronized void refresh() {
-    Reading before = reading;
-    Reading now = read(before.farm());
-    reading = now;
+    ReadResult before = lastRead;
+    ReadResult now = read(before.farm());
+    lastRead = now;
     if (now.problem() != null && !now.problem().equals(before.problem())) {
       log.warn("Farm {}: {}", farm, now.problem().text());
     }
     if (now.problem() == null && now.farm() != null) {
-      readByPound.seen(now.farm());
+      runningConfigs.onFileRead(now.farm());
     } else {
-      readByPound.unseen();
+      runningConfigs.onFileUnreadable();
     }
-    Bound last = bound;
+    ConnectedConfig last = connected;
     if (last != null && last.farm() == null) {
-      bind(last.peer());
+      onConnected(last.peer());
     }
   }
 
-  private Reading read(@Nullable PoundFarm last) {
+  private ReadResult read(@Nullable PoundFarm last) {
     if (path.isEmpty()) {
-      return new Reading(null, null);
+      return new ReadResult(null, null);
     }
     Path file = path.get();
     if (!Files.exists(file)) {
-      return new Reading(
+      return new ReadResult(
           last,
           WarningCatalogue.NO_CONFIGURATION.with(
               "the Pound configuration file " + file + " does not exist"));
     }
     try {
-      return new Reading(PoundFarm.read(file, farm), null);
+      return new ReadResult(PoundFarm.read(file, farm), null);
     } catch (FarmConfigException e) {
-      return new Reading(
+      return new ReadResult(
           last, WarningCatalogue.CONFIGURATION_ERROR.with(String.valueOf(e.getMessage())));
     }
   }
 
   /** Switches to the configuration that the newly connected Pound process loaded. */
-  synchronized void bind(Peer peer) {
-    PoundFarm read = readByPound.by(peer);
-    bound = new Bound(peer, read);
+  synchronized void onConnected(Peer peer) {
+    PoundFarm read = runningConfigs.configLoadedBy(peer);
+    connected = new ConnectedConfig(peer, read);
   }
 
   /** Returns the last valid configuration read from disk, or null if there is none. */
   public @Nullable FarmConfig config() {
-    PoundFarm now = reading.farm();
+    PoundFarm now = lastRead.farm();
     return now == null ? null : now.config();
   }
 
@@ -129,7 +132,7 @@ public final class FarmFile {
    * has connected.
    */
   public @Nullable PoundFarm running() {
-    Bound now = bound;
+    ConnectedConfig now = connected;
     return now == null ? null : now.farm();
   }
 
@@ -139,7 +142,7 @@ public final class FarmFile {
    */
   public @Nullable PoundFarm farm() {
     PoundFarm running = running();
-    return running == null ? reading.farm() : running;
+    return running == null ? lastRead.farm() : running;
   }
 
   /**
@@ -148,8 +151,8 @@ public final class FarmFile {
    */
   public @Nullable PoundFarm pending() {
     PoundFarm running = running();
-    PoundFarm file = reading.farm();
-    return running == null || file == null || running.saysTheSameAs(file) ? null : file;
+    PoundFarm file = lastRead.farm();
+    return running == null || file == null || running.isEquivalentTo(file) ? null : file;
   }
 
   /** Returns the farm's name exactly as Pound uses it; see {@link FarmConfig#name}. */
@@ -165,7 +168,7 @@ public final class FarmFile {
 
   /** Returns the current warnings about the farm's pound.cfg. */
   public List<Warning> warnings() {
-    Reading now = reading;
+    ReadResult now = lastRead;
     List<Warning> all = new ArrayList<>();
     if (now.problem() != null) {
       all.add(now.problem());
@@ -197,19 +200,20 @@ public final class FarmFile {
    * configuration is unknown.
    */
   public Optional<Warning> unprepared() {
-    Bound now = bound;
+    ConnectedConfig now = connected;
     if (path.isEmpty() || now == null || now.farm() != null) {
       return Optional.empty();
     }
-    Warning problem = reading.problem();
+    Warning problem = lastRead.problem();
     if (problem != null) {
       return Optional.of(problem);
     }
     return Optional.of(
-        WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.with(newer(path.get(), now.peer())));
+        WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.with(
+            describeChangedFile(path.get(), now.peer())));
   }
 
-  private static String newer(Path file, Peer peer) {
+  private static String describeChangedFile(Path file, Peer peer) {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
@@ -227,21 +231,22 @@ public final class FarmFile {
     if (read != null) {
       return new Description(read.config(), null, "");
     }
-    Reading now = reading;
+    ReadResult now = lastRead;
     if (now.problem() != null || now.farm() == null || path.isEmpty()) {
       String text =
           now.problem() == null ? "no pound.cfg is known for this farm" : now.problem().text();
       return new Description(null, Reason.NO_CONFIGURATION, text);
     }
-    return new Description(null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, newer(path.get(), peer));
+    return new Description(
+        null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, describeChangedFile(path.get(), peer));
   }
 
   /** Returns the configuration that the given Pound process loaded, or null if unknown. */
   public synchronized @Nullable PoundFarm readBy(Peer peer) {
-    Bound last = bound;
+    ConnectedConfig last = connected;
     return last != null && last.peer().process().equals(peer.process())
         ? last.farm()
-        : readByPound.by(peer);
+        : runningConfigs.configLoadedBy(peer);
   }
 
   /**
@@ -258,16 +263,16 @@ public final class FarmFile {
    * Returns how long to keep sessions whose TTL is unknown: one day, or the farm's longest TTL if
    * that is longer. Returns 0 if no configuration is available.
    */
-  long absentMs() {
+  long fallbackTtlMs() {
     PoundFarm known = farm();
-    return known == null ? 0 : Math.max(LEAST_ABSENT_MS, known.longestTtlMs());
+    return known == null ? 0 : Math.max(MIN_FALLBACK_TTL_MS, known.longestTtlMs());
   }
 
   /**
    * Returns whether a session has expired by Pound's rule, {@code lastAccess < now - TTL} in whole
    * seconds. Returns false if the TTL is unknown or the clock recently stepped forward.
    */
-  boolean expired(HttpSession session, HostClock clock) {
+  boolean isExpired(HttpSession session, HostClock clock) {
     long ttl = ttlMs(session.key());
     return ttl > 0
         && session.lastAccessMs() / 1000 + ttl / 1000 < clock.clusterMillis() / 1000

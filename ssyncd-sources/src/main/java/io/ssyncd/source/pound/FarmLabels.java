@@ -19,22 +19,22 @@ import org.jspecify.annotations.Nullable;
  * the session keeps its service and backend when pound.cfg is reordered.
  *
  * <p>A listener's label is {@link HttpKey#FIRST_LABEL} plus its port. A service or backend label is
- * the first four bytes of the SHA-256 of an identifying string; see {@link ServiceNames}. A string
- * that two services on one port share identifies neither. A service's label comes from its first
- * unique string, but any of its unique strings finds the service.
+ * the first four bytes of the SHA-256 of an identifying string; see {@link PoundServiceIdentity}. A
+ * string that two services on one port share identifies neither. A service's label comes from its
+ * first unique string, but any of its unique strings finds the service.
  */
 final class FarmLabels {
-  private final Map<Position, Labelled> byPosition = new HashMap<>();
-  private final Map<Position, Labelled> byLabel = new HashMap<>();
-  private final Set<Position> ambiguous = new HashSet<>();
+  private final Map<ServiceKey, LabelledService> byPosition = new HashMap<>();
+  private final Map<ServiceKey, LabelledService> byLabel = new HashMap<>();
+  private final Set<ServiceKey> ambiguous = new HashSet<>();
   private final Map<Long, Set<Long>> backendsByPort = new HashMap<>();
 
   /**
    * A listener ID and a service ID, which are either both positions in pound.cfg or both labels.
    */
-  private record Position(long listener, long service) {
-    static Position of(HttpKey key) {
-      return new Position(key.listener(), key.service());
+  private record ServiceKey(long listener, long service) {
+    static ServiceKey of(HttpKey key) {
+      return new ServiceKey(key.listener(), key.service());
     }
   }
 
@@ -42,13 +42,13 @@ final class FarmLabels {
    * A service's claim to a label. A low-priority claim counts only if the label has no other kind
    * of claim.
    */
-  private record Owner(Labelled service, boolean yields) {}
+  private record LabelClaim(LabelledService service, boolean lowPriority) {}
 
   /**
    * A service's positions in pound.cfg, with the labels (stable IDs) of the service and its
    * backends.
    */
-  static final class Labelled {
+  static final class LabelledService {
     final int listener;
     final int service;
     final long port;
@@ -58,76 +58,77 @@ final class FarmLabels {
      * Maps each backend label to its position. Among identical backends, the first enabled one is
      * used.
      */
-    final Map<Long, Integer> backends = new HashMap<>();
+    final Map<Long, Integer> backendPositions = new HashMap<>();
 
     long label;
 
-    Labelled(ServiceNames names, FarmConfig.Service config) {
+    LabelledService(PoundServiceIdentity names, FarmConfig.Service config) {
       this.listener = names.listener();
       this.service = names.service();
       this.port = HttpKey.FIRST_LABEL + names.port();
       this.backendLabels = names.backends().stream().mapToLong(FarmLabels::hash).toArray();
       for (int b = 0; b < backendLabels.length; b++) {
-        Integer before = backends.putIfAbsent(backendLabels[b], b);
+        Integer before = backendPositions.putIfAbsent(backendLabels[b], b);
         List<FarmConfig.Backend> all = config.backends();
         if (before != null && all.get(before).disabled() && !all.get(b).disabled()) {
-          backends.put(backendLabels[b], b);
+          backendPositions.put(backendLabels[b], b);
         }
       }
     }
 
     /** Converts a session key of this service from pound.cfg positions to labels. */
-    HttpKey key(HttpKey positions) {
+    HttpKey toLabelledKey(HttpKey positions) {
       return new HttpKey(positions.farm(), port, label, positions.key());
     }
 
     /** Converts a session key of this service from labels to pound.cfg positions. */
-    HttpKey positions(HttpKey labelled) {
+    HttpKey toPositionalKey(HttpKey labelled) {
       return new HttpKey(labelled.farm(), listener, service, labelled.key());
     }
   }
 
   /** Computes labels for only the services that have sticky sessions. */
-  static FarmLabels ofSessions(FarmConfig config, List<ServiceNames> services) {
+  static FarmLabels forStickyServices(FarmConfig config, List<PoundServiceIdentity> services) {
     return new FarmLabels(
-        config, services.stream().filter(each -> written(config, each).keepsSessions()).toList());
+        config,
+        services.stream().filter(each -> serviceConfig(config, each).keepsSessions()).toList());
   }
 
-  private static FarmConfig.Service written(FarmConfig config, ServiceNames service) {
+  private static FarmConfig.Service serviceConfig(FarmConfig config, PoundServiceIdentity service) {
     return config.listeners().get(service.listener()).services().get(service.service());
   }
 
   /** Computes labels for the given services of a farm. */
-  FarmLabels(FarmConfig config, List<ServiceNames> services) {
+  FarmLabels(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
-    Map<Labelled, List<Position>> texts = new LinkedHashMap<>();
-    Map<Position, List<Owner>> owners = new HashMap<>();
-    for (ServiceNames names : services) {
-      Labelled service = new Labelled(names, written(config, names));
-      int number = equal.merge(names.port() + " " + names.all(), 1, Integer::sum);
+    Map<LabelledService, List<ServiceKey>> texts = new LinkedHashMap<>();
+    Map<ServiceKey, List<LabelClaim>> owners = new HashMap<>();
+    for (PoundServiceIdentity names : services) {
+      LabelledService service = new LabelledService(names, serviceConfig(config, names));
+      int number = equal.merge(names.port() + " " + names.combinedIdentity(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
-          .addAll(service.backends.keySet());
-      List<Position> own = texts.computeIfAbsent(service, s -> new ArrayList<>());
-      for (ServiceNames.Text text : names.texts(number)) {
-        Position label = new Position(service.port, hash(text.text()));
+          .addAll(service.backendPositions.keySet());
+      List<ServiceKey> own = texts.computeIfAbsent(service, s -> new ArrayList<>());
+      for (PoundServiceIdentity.LabelCandidate text : names.labelCandidates(number)) {
+        ServiceKey label = new ServiceKey(service.port, hash(text.text()));
         own.add(label);
         owners
             .computeIfAbsent(label, l -> new ArrayList<>())
-            .add(new Owner(service, text.yields()));
+            .add(new LabelClaim(service, text.yieldsToUnnamedService()));
       }
     }
-    owners.forEach(this::decide);
-    texts.forEach(this::label);
+    owners.forEach(this::resolveLabelOwner);
+    texts.forEach(this::assignLabel);
   }
 
   /**
    * Assigns a label to its only claimant, or marks the label as ambiguous if several services claim
    * it.
    */
-  private void decide(Position label, List<Owner> owners) {
-    List<Owner> first = owners.stream().filter(owner -> !owner.yields()).toList();
-    List<Owner> count = first.isEmpty() ? owners : first;
+  private void resolveLabelOwner(ServiceKey label, List<LabelClaim> owners) {
+    List<LabelClaim> first = owners.stream().filter(owner -> !owner.lowPriority()).toList();
+    List<LabelClaim> count = first.isEmpty() ? owners : first;
     if (count.size() == 1) {
       byLabel.put(label, count.get(0).service());
     } else {
@@ -135,39 +136,39 @@ final class FarmLabels {
     }
   }
 
-  private void label(Labelled service, List<Position> texts) {
-    for (Position text : texts) {
+  private void assignLabel(LabelledService service, List<ServiceKey> texts) {
+    for (ServiceKey text : texts) {
       if (byLabel.get(text) == service) {
         service.label = text.service();
-        byPosition.put(new Position(service.listener, service.service), service);
+        byPosition.put(new ServiceKey(service.listener, service.service), service);
         return;
       }
     }
   }
 
   /** Returns the service at the given pound.cfg positions, or null if there is none. */
-  @Nullable Labelled at(long listener, long service) {
-    return byPosition.get(new Position(listener, service));
+  @Nullable LabelledService findByPosition(long listener, long service) {
+    return byPosition.get(new ServiceKey(listener, service));
   }
 
   /**
    * Returns the service that the key's labels identify, or null if they match no service or
    * several.
    */
-  @Nullable Labelled named(HttpKey labels) {
-    return byLabel.get(Position.of(labels));
+  @Nullable LabelledService findByLabel(HttpKey labels) {
+    return byLabel.get(ServiceKey.of(labels));
   }
 
   /** Returns whether the key's labels match more than one service. */
   boolean isAmbiguous(HttpKey labels) {
-    return ambiguous.contains(Position.of(labels));
+    return ambiguous.contains(ServiceKey.of(labels));
   }
 
   /**
    * Returns whether any service on the port has the backend. Both arguments are labels (stable
    * IDs).
    */
-  boolean isBackend(long port, long backend) {
+  boolean hasBackend(long port, long backend) {
     return backendsByPort.getOrDefault(port, Set.of()).contains(backend);
   }
 

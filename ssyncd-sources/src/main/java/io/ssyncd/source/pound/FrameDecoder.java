@@ -1,13 +1,13 @@
 package io.ssyncd.source.pound;
 
-import static io.ssyncd.source.pound.FrameFormat.ACTION_ADD;
-import static io.ssyncd.source.pound.FrameFormat.ACTION_DELETE;
-import static io.ssyncd.source.pound.FrameFormat.ACTION_IGNORED;
-import static io.ssyncd.source.pound.FrameFormat.ACTION_SYNC_REQUEST;
-import static io.ssyncd.source.pound.FrameFormat.ACTION_UPDATE;
-import static io.ssyncd.source.pound.FrameFormat.ACTION_WRITE;
-import static io.ssyncd.source.pound.FrameFormat.HEAD_BYTES;
-import static io.ssyncd.source.pound.FrameFormat.IDS_BYTES;
+import static io.ssyncd.source.pound.PoundFrameFormat.ACTION_ADD;
+import static io.ssyncd.source.pound.PoundFrameFormat.ACTION_DELETE;
+import static io.ssyncd.source.pound.PoundFrameFormat.ACTION_IGNORED;
+import static io.ssyncd.source.pound.PoundFrameFormat.ACTION_SYNC_REQUEST;
+import static io.ssyncd.source.pound.PoundFrameFormat.ACTION_UPDATE;
+import static io.ssyncd.source.pound.PoundFrameFormat.ACTION_WRITE;
+import static io.ssyncd.source.pound.PoundFrameFormat.HEADER_BYTES;
+import static io.ssyncd.source.pound.PoundFrameFormat.IDS_BYTES;
 
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
@@ -41,8 +41,9 @@ public final class FrameDecoder {
 
   private final String farm;
   private final byte[] farmBytes;
-  private final byte[] start = new byte[FrameEncoder.MAX_FRAME];
-  private final ByteBuffer held = ByteBuffer.wrap(start).order(ByteOrder.LITTLE_ENDIAN).limit(0);
+  private final byte[] partialBytes = new byte[FrameEncoder.MAX_FRAME];
+  private final ByteBuffer partialFrame =
+      ByteBuffer.wrap(partialBytes).order(ByteOrder.LITTLE_ENDIAN).limit(0);
   private final Interner interner = new Interner();
   private long offset;
   private @Nullable Frame frame;
@@ -75,7 +76,7 @@ public final class FrameDecoder {
    * stream means truncation.
    */
   public int incomplete() {
-    return held.limit();
+    return partialFrame.limit();
   }
 
   /**
@@ -90,51 +91,51 @@ public final class FrameDecoder {
       throw fault;
     }
     try {
-      takeAll(in, out);
+      decodeAll(in, out);
     } catch (MalformedFrameException e) {
       fault = e;
       throw e;
     }
   }
 
-  private void takeAll(ByteBuffer in, Consumer<Frame> out) throws MalformedFrameException {
+  private void decodeAll(ByteBuffer in, Consumer<Frame> out) throws MalformedFrameException {
     ByteBuffer stream = in.duplicate().order(ByteOrder.LITTLE_ENDIAN);
     while (in.hasRemaining()) {
       stream.position(in.position());
-      if (held.hasRemaining()) {
-        completeHeld(stream, in, out);
+      if (partialFrame.hasRemaining()) {
+        continuePartialFrame(stream, in, out);
         continue;
       }
       int length = parse(stream);
       if (length == INCOMPLETE) {
-        held.limit(in.remaining());
-        in.get(start, 0, held.limit());
+        partialFrame.limit(in.remaining());
+        in.get(partialBytes, 0, partialFrame.limit());
         return;
       }
       in.position(in.position() + length);
-      hand(length, out);
+      emitFrame(length, out);
     }
   }
 
   /** Appends input to the buffered partial frame, and emits the frame if it is now complete. */
-  private void completeHeld(ByteBuffer stream, ByteBuffer in, Consumer<Frame> out)
+  private void continuePartialFrame(ByteBuffer stream, ByteBuffer in, Consumer<Frame> out)
       throws MalformedFrameException {
-    int before = held.limit();
-    int more = Math.min(in.remaining(), start.length - before);
-    stream.get(stream.position(), start, before, more);
-    held.limit(before + more);
-    int length = parse(held);
+    int before = partialFrame.limit();
+    int more = Math.min(in.remaining(), partialBytes.length - before);
+    stream.get(stream.position(), partialBytes, before, more);
+    partialFrame.limit(before + more);
+    int length = parse(partialFrame);
     if (length == INCOMPLETE) {
       in.position(in.position() + more);
       return;
     }
     // Consume only the bytes that were needed to complete the buffered frame.
     in.position(in.position() + length - before);
-    held.limit(0);
-    hand(length, out);
+    partialFrame.limit(0);
+    emitFrame(length, out);
   }
 
-  private void hand(int length, Consumer<Frame> out) {
+  private void emitFrame(int length, Consumer<Frame> out) {
     offset += length;
     Frame whole = frame;
     frame = null;
@@ -151,8 +152,8 @@ public final class FrameDecoder {
   private int parse(ByteBuffer in) throws MalformedFrameException {
     int from = in.position();
     int end = in.limit();
-    requireHead(in, from, end);
-    int at = from + HEAD_BYTES;
+    validateHeader(in, from, end);
+    int at = from + HEADER_BYTES;
     if (at > end) {
       return INCOMPLETE;
     }
@@ -183,7 +184,7 @@ public final class FrameDecoder {
       return keyAt + keyLength - from;
     }
     if (action == ACTION_DELETE) {
-      frame = new Frame.Delete(key(in, at, action), in.getInt(at + 8) & HttpKey.MAX_ID);
+      frame = new Frame.Delete(readKey(in, at, action), in.getInt(at + 8) & HttpKey.MAX_ID);
       return keyAt + keyLength - from;
     }
     int length = parseAddress(in, at, keyAt + keyLength, action);
@@ -208,13 +209,13 @@ public final class FrameDecoder {
     if (timeAt + Long.BYTES > end) {
       return INCOMPLETE;
     }
-    HttpKey key = key(in, ids, action);
+    HttpKey key = readKey(in, ids, action);
     HttpSession session =
         new HttpSession(
             key,
             in.getInt(ids + 8) & HttpKey.MAX_ID,
-            interner.address(text(in, at, action, "address")),
-            seconds(in.getLong(timeAt)) * 1000);
+            interner.address(readCString(in, at, action, "address")),
+            validateSeconds(in.getLong(timeAt)) * 1000);
     frame =
         switch (action) {
           case ACTION_ADD -> new Frame.Add(session);
@@ -224,12 +225,12 @@ public final class FrameDecoder {
     return timeAt + Long.BYTES;
   }
 
-  private void requireHead(ByteBuffer in, int from, int end) throws MalformedFrameException {
-    if (from < end && (in.get(from) & 0xff) != FrameFormat.MAGIC_0
-        || from + 1 < end && (in.get(from + 1) & 0xff) != FrameFormat.MAGIC_1) {
+  private void validateHeader(ByteBuffer in, int from, int end) throws MalformedFrameException {
+    if (from < end && (in.get(from) & 0xff) != PoundFrameFormat.MAGIC_0
+        || from + 1 < end && (in.get(from + 1) & 0xff) != PoundFrameFormat.MAGIC_1) {
       throw new MalformedFrameException(offset, "does not begin with the magic bytes ef ab");
     }
-    if (from + 2 < end && in.get(from + 2) != FrameFormat.TYPE_HTTP) {
+    if (from + 2 < end && in.get(from + 2) != PoundFrameFormat.TYPE_HTTP) {
       throw new MalformedFrameException(
           offset, "has the unknown type " + (in.get(from + 2) & 0xff));
     }
@@ -239,10 +240,10 @@ public final class FrameDecoder {
     }
   }
 
-  private void requireFarm(ByteBuffer in, int at, int there, int length)
+  private void requireFarm(ByteBuffer in, int at, int availableBytes, int length)
       throws MalformedFrameException {
     boolean same = length == farmBytes.length;
-    for (int i = 0; same && i < there; i++) {
+    for (int i = 0; same && i < availableBytes; i++) {
       same = in.get(at + i) == farmBytes[i];
     }
     if (!same) {
@@ -250,16 +251,16 @@ public final class FrameDecoder {
     }
   }
 
-  private long seconds(long seconds) throws MalformedFrameException {
-    if (seconds < 0 || seconds > FrameFormat.MAX_SECONDS) {
+  private long validateSeconds(long seconds) throws MalformedFrameException {
+    if (seconds < 0 || seconds > PoundFrameFormat.MAX_SECONDS) {
       throw new MalformedFrameException(
           offset, "has the invalid last-access time " + Long.toUnsignedString(seconds));
     }
     return seconds;
   }
 
-  private HttpKey key(ByteBuffer in, int ids, int action) throws MalformedFrameException {
-    Bytes key = text(in, ids + IDS_BYTES, action, "key");
+  private HttpKey readKey(ByteBuffer in, int ids, int action) throws MalformedFrameException {
+    Bytes key = readCString(in, ids + IDS_BYTES, action, "key");
     if (key.length() == 0) {
       throw new MalformedFrameException(offset, "has a key that begins with a NUL byte");
     }
@@ -268,14 +269,14 @@ public final class FrameDecoder {
   }
 
   /** Reads the string whose length byte is at offset {@code at}. */
-  private Bytes text(ByteBuffer in, int at, int action, String what)
+  private Bytes readCString(ByteBuffer in, int at, int action, String what)
       throws MalformedFrameException {
-    int counted = in.get(at) & 0xff;
+    int declaredLength = in.get(at) & 0xff;
     int length = 0;
-    while (length < counted && in.get(at + 1 + length) != 0) {
+    while (length < declaredLength && in.get(at + 1 + length) != 0) {
       length++;
     }
-    if (length < counted && action != ACTION_WRITE) {
+    if (length < declaredLength && action != ACTION_WRITE) {
       throw new MalformedFrameException(offset, "has a NUL byte in its " + what);
     }
     int position = in.position();

@@ -15,9 +15,9 @@ import java.nio.charset.StandardCharsets;
 public final class FrameEncoder {
   /** The maximum length of a frame, in bytes. */
   public static final int MAX_FRAME =
-      FrameFormat.HEAD_BYTES
+      PoundFrameFormat.HEADER_BYTES
           + Scope.MAX_FARM_BYTES
-          + FrameFormat.IDS_BYTES
+          + PoundFrameFormat.IDS_BYTES
           + 1
           + HttpKey.MAX_KEY_BYTES
           + 1
@@ -38,8 +38,8 @@ public final class FrameEncoder {
    * Appends a SYNC_REQUEST, which asks Pound for a dump of all sessions followed by live events.
    */
   public static int syncRequest(String farm, ByteBuffer to) {
-    int from = head(FrameFormat.ACTION_SYNC_REQUEST, farm, to);
-    return end(from, to);
+    int from = writeHeader(PoundFrameFormat.ACTION_SYNC_REQUEST, farm, to);
+    return writeLength(from, to);
   }
 
   /**
@@ -47,10 +47,10 @@ public final class FrameEncoder {
    * all earlier frames.
    */
   public static int marker(String farm, ByteBuffer to) {
-    int from = head(FrameFormat.ACTION_IGNORED, farm, to);
-    ids(0, 0, 0, to);
-    terminated(Bytes.utf8("-"), to);
-    return end(from, to);
+    int from = writeHeader(PoundFrameFormat.ACTION_IGNORED, farm, to);
+    writeIds(0, 0, 0, to);
+    writeCString(Bytes.utf8("-"), to);
+    return writeLength(from, to);
   }
 
   /**
@@ -67,12 +67,12 @@ public final class FrameEncoder {
     requireText("key", key.key());
     requireText("address", session.address());
     requireIds(key, session.backend());
-    int from = head(FrameFormat.ACTION_WRITE, key.farm(), to);
-    ids(key.listener(), key.service(), session.backend(), to);
-    terminated(key.key(), to);
-    terminated(session.address(), to);
-    u64(Math.max(1, Math.floorDiv(session.lastAccessMs(), 1000L)), to);
-    return end(from, to);
+    int from = writeHeader(PoundFrameFormat.ACTION_WRITE, key.farm(), to);
+    writeIds(key.listener(), key.service(), session.backend(), to);
+    writeCString(key.key(), to);
+    writeCString(session.address(), to);
+    writeU64(Math.max(1, Math.floorDiv(session.lastAccessMs(), 1000L)), to);
+    return writeLength(from, to);
   }
 
   /** Returns whether Pound accepts the bytes as a session key: 1 to 254 bytes without a NUL. */
@@ -110,22 +110,22 @@ public final class FrameEncoder {
     }
   }
 
-  private static int head(int action, String farm, ByteBuffer to) {
+  private static int writeHeader(int action, String farm, ByteBuffer to) {
     byte[] name = Scope.farm(farm).name().getBytes(StandardCharsets.UTF_8);
     int from = to.position();
-    to.put((byte) FrameFormat.MAGIC_0).put((byte) FrameFormat.MAGIC_1);
-    to.put((byte) FrameFormat.TYPE_HTTP).put((byte) 0).put((byte) 0).put((byte) action);
+    to.put((byte) PoundFrameFormat.MAGIC_0).put((byte) PoundFrameFormat.MAGIC_1);
+    to.put((byte) PoundFrameFormat.TYPE_HTTP).put((byte) 0).put((byte) 0).put((byte) action);
     to.put((byte) name.length).put(name);
     return from;
   }
 
-  private static void ids(long listener, long service, long backend, ByteBuffer to) {
-    u32(listener, to);
-    u32(service, to);
-    u32(backend, to);
+  private static void writeIds(long listener, long service, long backend, ByteBuffer to) {
+    writeU32(listener, to);
+    writeU32(service, to);
+    writeU32(backend, to);
   }
 
-  private static void terminated(Bytes text, ByteBuffer to) {
+  private static void writeCString(Bytes text, ByteBuffer to) {
     to.put((byte) (text.length() + 1));
     text.writeTo(to);
     to.put((byte) 0);
@@ -135,20 +135,20 @@ public final class FrameEncoder {
    * Fills in the frame's length field and returns the length. Pound relies on this field in the
    * frames it receives.
    */
-  private static int end(int from, ByteBuffer to) {
+  private static int writeLength(int from, ByteBuffer to) {
     int length = to.position() - from;
-    to.put(from + FrameFormat.AT_LENGTH, (byte) length);
-    to.put(from + FrameFormat.AT_LENGTH + 1, (byte) (length >> 8));
+    to.put(from + PoundFrameFormat.LENGTH_OFFSET, (byte) length);
+    to.put(from + PoundFrameFormat.LENGTH_OFFSET + 1, (byte) (length >> 8));
     return length;
   }
 
-  private static void u32(long value, ByteBuffer to) {
+  private static void writeU32(long value, ByteBuffer to) {
     to.put((byte) value).put((byte) (value >> 8));
     to.put((byte) (value >> 16)).put((byte) (value >> 24));
   }
 
-  private static void u64(long value, ByteBuffer to) {
-    u32(value, to);
-    u32(value >>> 32, to);
+  private static void writeU64(long value, ByteBuffer to) {
+    writeU32(value, to);
+    writeU32(value >>> 32, to);
   }
 }

@@ -26,7 +26,7 @@ final class KnownDirectives {
 
   private KnownDirectives() {}
 
-  static boolean has(String directive) {
+  static boolean contains(String directive) {
     return NAMES.contains(directive.toLowerCase(Locale.ROOT));
   }
 }

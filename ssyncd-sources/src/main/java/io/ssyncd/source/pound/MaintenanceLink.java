@@ -28,28 +28,29 @@ public final class MaintenanceLink {
   private final PoundLink link;
   private final Poundctl poundctl;
   private final Optional<Path> file;
-  private volatile @Nullable Bytes known;
-  private volatile @Nullable Warning failed;
-  private volatile @Nullable Done done;
+  private volatile @Nullable Bytes overrides;
+  private volatile @Nullable Warning failure;
+  private volatile @Nullable AppliedOverrides applied;
 
   /** The overrides that were last applied to, or read from, a Pound process. */
-  private record Done(@Nullable PeerProcess process, Bytes what) {}
+  private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
    * Loads the saved overrides, if any.
    *
-   * @param kept a private directory in which the overrides are saved
+   * @param stateDirectory a private directory in which the overrides are saved
    */
-  public MaintenanceLink(PoundLink link, PoundctlTool tool, Optional<Path> kept) {
+  public MaintenanceLink(PoundLink link, PoundctlTool tool, Optional<Path> stateDirectory) {
     this.link = link;
     this.poundctl = new Poundctl(tool, link.config().maxSessions());
-    this.file = kept.map(directory -> directory.resolve(link.config().farm() + ".maintenance"));
-    file.ifPresent(this::recall);
+    this.file =
+        stateDirectory.map(directory -> directory.resolve(link.config().farm() + ".maintenance"));
+    file.ifPresent(this::loadSaved);
   }
 
-  private void recall(Path from) {
+  private void loadSaved(Path from) {
     try {
-      known = Bytes.of(Files.readAllBytes(from));
+      overrides = Bytes.of(Files.readAllBytes(from));
     } catch (NoSuchFileException e) {
       log.debug(
           "Farm {}: there is no saved list of disabled services and backends.",
@@ -69,7 +70,7 @@ public final class MaintenanceLink {
    * if the list is not known yet.
    */
   public Optional<Bytes> known() {
-    return Optional.ofNullable(known);
+    return Optional.ofNullable(overrides);
   }
 
   /**
@@ -80,11 +81,11 @@ public final class MaintenanceLink {
     if (Optional.of(now).equals(known())) {
       return;
     }
-    known = now;
+    overrides = now;
     file.ifPresent(
         to -> {
           try {
-            KeptFarm.replace(to, now.toArray());
+            FarmConfigCache.writePrivateFile(to, now.toArray());
           } catch (IOException e) {
             log.warn(
                 "Farm {}: cannot save the list of disabled services and backends to {}: {}",
@@ -101,30 +102,31 @@ public final class MaintenanceLink {
    */
   public void look() throws InterruptedException {
     PoundFarm farm = link.farm().running();
-    PoundConnection asked = link.connected();
-    if (farm == null || link.isUnwritten() || asked == null) {
+    PoundConnection connection = link.currentConnection();
+    if (farm == null || link.isUnwritten() || connection == null) {
       return;
     }
-    Done last = done;
+    AppliedOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
       List<String> unused =
           bringAbout(
               farm); // The overrides could not be applied when this Pound was written, so the call
-                     // above retried
+      // above retried
       // them.
       return;
     }
     try {
-      Maintenance now = Maintenance.of(farm, poundctl.state());
-      if (link.connected()
-          == asked) { // Use the result only if the connection is unchanged, because a restarted
-                      // Pound may otherwise
+      PoundOverrides now = PoundOverrides.of(farm, poundctl.readDisabledState());
+      if (link.currentConnection()
+          == connection) { // Use the result only if the connection is unchanged, because a
+                           // restarted
+        // Pound may otherwise
         // have responded.
-        learn(now.encoded());
-        done = new Done(link.lastProcess(), now.encoded());
+        learn(now.encode());
+        applied = new AppliedOverrides(link.lastProcess(), now.encode());
       }
-      failed = now.isWhole() ? null : tooMany();
+      failure = now.isComplete() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
       fail("cannot read which services and backends are disabled in Pound", e);
     }
@@ -137,22 +139,22 @@ public final class MaintenanceLink {
    * @return descriptions of the services and backends that were disabled or enabled
    */
   public List<String> bringAbout(PoundFarm farm) throws InterruptedException {
-    Bytes what = known().orElse(null);
-    if (what == null) {
+    Bytes encodedOverrides = known().orElse(null);
+    if (encodedOverrides == null) {
       return List.of();
     }
-    Done now = new Done(link.lastProcess(), what);
-    if (now.equals(done)) {
+    AppliedOverrides now = new AppliedOverrides(link.lastProcess(), encodedOverrides);
+    if (now.equals(applied)) {
       return List.of();
     }
     List<String> changed = new ArrayList<>();
     try {
-      for (Map.Entry<Part, Boolean> each : due(farm, what).entrySet()) {
-        poundctl.run(Maintenance.command(each.getKey(), each.getValue()));
-        changed.add((each.getValue() ? "disabled " : "enabled ") + farm.named(each.getKey()));
+      for (Map.Entry<Part, Boolean> each : requiredChanges(farm, encodedOverrides).entrySet()) {
+        poundctl.run(PoundOverrides.poundctlArguments(each.getKey(), each.getValue()));
+        changed.add((each.getValue() ? "disabled " : "enabled ") + farm.displayName(each.getKey()));
       }
-      done = now;
-      failed = null;
+      applied = now;
+      failure = null;
     } catch (IOException e) {
       fail("cannot disable the services and backends that were disabled in the leader's Pound", e);
     }
@@ -161,13 +163,14 @@ public final class MaintenanceLink {
 
   /** Returns the changes that {@link #bringAbout} would make, without making them. */
   public List<String> planned(PoundFarm farm) throws InterruptedException {
-    Bytes what = known().orElse(null);
-    if (what == null || new Done(link.lastProcess(), what).equals(done)) {
+    Bytes encodedOverrides = known().orElse(null);
+    if (encodedOverrides == null
+        || new AppliedOverrides(link.lastProcess(), encodedOverrides).equals(applied)) {
       return List.of();
     }
     try {
-      return due(farm, what).entrySet().stream()
-          .map(each -> (each.getValue() ? "disable " : "enable ") + farm.named(each.getKey()))
+      return requiredChanges(farm, encodedOverrides).entrySet().stream()
+          .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
       fail("cannot read which services and backends are disabled in Pound", e);
@@ -175,9 +178,10 @@ public final class MaintenanceLink {
     }
   }
 
-  private Map<Part, Boolean> due(PoundFarm farm, Bytes what)
+  private Map<Part, Boolean> requiredChanges(PoundFarm farm, Bytes encodedOverrides)
       throws IOException, InterruptedException {
-    return Maintenance.decoded(what).due(farm, poundctl.state());
+    return PoundOverrides.decode(encodedOverrides)
+        .requiredChanges(farm, poundctl.readDisabledState());
   }
 
   /**
@@ -185,34 +189,34 @@ public final class MaintenanceLink {
    * overrides are then applied at the next write.
    */
   public void askAgain() throws InterruptedException {
-    if (failed != null) {
+    if (failure != null) {
       try {
-        var unused = poundctl.state();
-        failed = null;
+        var unused = poundctl.readDisabledState();
+        failure = null;
       } catch (IOException e) {
         log.debug("Farm {}: poundctl is still failing.", link.config().farm(), e);
       }
     }
   }
 
-  private Warning tooMany() {
+  private Warning tooManyOverridesWarning() {
     return WarningCatalogue.MAINTENANCE_UNKNOWN.with(
         "Farm "
             + link.config().farm()
             + ": more than "
-            + Maintenance.MAX_CHANGES
+            + PoundOverrides.MAX_CHANGES
             + " services and backends were disabled or enabled with poundctl. Changes beyond that"
             + " limit are lost at a failover.");
   }
 
-  private void fail(String what, IOException e) {
+  private void fail(String encodedOverrides, IOException e) {
     Warning now =
         WarningCatalogue.MAINTENANCE_UNKNOWN.with(
-            "Farm " + link.config().farm() + ": " + what + ": " + e.getMessage());
-    if (!now.equals(failed)) {
+            "Farm " + link.config().farm() + ": " + encodedOverrides + ": " + e.getMessage());
+    if (!now.equals(failure)) {
       log.warn(now.text());
     }
-    failed = now;
+    failure = now;
   }
 
   /**
@@ -220,6 +224,6 @@ public final class MaintenanceLink {
    * any.
    */
   public Optional<Warning> warning() {
-    return Optional.ofNullable(failed);
+    return Optional.ofNullable(failure);
   }
 }

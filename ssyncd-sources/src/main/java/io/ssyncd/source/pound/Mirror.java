@@ -25,10 +25,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Mirror {
   private final String farm;
-  private final int bound;
-  private final Map<ServiceId, Integer> services = new HashMap<>();
+  private final int capacity;
+  private final Map<ServiceId, Integer> countByService = new HashMap<>();
   private final ByteBuffer buffer = ByteBuffer.allocate(Mirrored.MAX_BYTES);
-  private PackedMap sessions = new PackedMap(Mirrored.COUNTED_AT);
+  private PackedMap sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
   private long overflows;
 
   /** Identifies a service by its listener and service positions in pound.cfg. */
@@ -38,27 +38,27 @@ public final class Mirror {
     }
   }
 
-  /** Creates an empty mirror for at most {@code bound} sessions. */
-  Mirror(String farm, int bound) {
+  /** Creates an empty mirror for at most {@code capacity} sessions. */
+  Mirror(String farm, int capacity) {
     this.farm = farm;
-    this.bound = bound;
+    this.capacity = capacity;
   }
 
   /** Returns the session with the given key as Pound last reported it, or null if there is none. */
   public @Nullable HttpSession get(HttpKey key) {
-    Mirrored found = mirrored(key);
+    Mirrored found = find(key);
     return found == null ? null : found.session();
   }
 
-  synchronized @Nullable Mirrored mirrored(HttpKey key) {
-    return sessions.get(bytes(key), this::read);
+  synchronized @Nullable Mirrored find(HttpKey key) {
+    return sessions.get(encodeKey(key), this::read);
   }
 
   private Mirrored read(byte[] from, int at, int length) {
     return new Mirrored(this, farm, ByteBuffer.wrap(from, at, length));
   }
 
-  private byte[] bytes(HttpKey key) {
+  private byte[] encodeKey(HttpKey key) {
     buffer.clear();
     Mirrored.writeKey(key, buffer);
     return Arrays.copyOf(buffer.array(), buffer.position());
@@ -66,7 +66,7 @@ public final class Mirror {
 
   /** Returns the session if Pound reported it in or after the given dump, or null otherwise. */
   public @Nullable HttpSession get(HttpKey key, Dump since) {
-    Mirrored found = mirrored(key);
+    Mirrored found = find(key);
     return found == null || found.generation() < since.generation() ? null : found.session();
   }
 
@@ -86,7 +86,7 @@ public final class Mirror {
 
   /** Reads the dump generation, which is stored in the last eight bytes of an encoded session. */
   private static long generation(PackedView.Cursor at) {
-    return ByteBuffer.wrap(at.bytes()).getLong(at.at() + at.length() - Long.BYTES);
+    return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
   }
 
   /** Returns a copy of all sessions. */
@@ -100,7 +100,7 @@ public final class Mirror {
   }
 
   private Mirrored read(PackedView.Cursor at) {
-    return read(at.bytes(), at.at(), at.length());
+    return read(at.bytes(), at.offset(), at.length());
   }
 
   /** Returns the number of sessions. */
@@ -110,7 +110,7 @@ public final class Mirror {
 
   /** Returns the maximum number of sessions. */
   public int bound() {
-    return bound;
+    return capacity;
   }
 
   /** Returns how many sessions were ignored because the mirror was full. */
@@ -118,13 +118,13 @@ public final class Mirror {
     return overflows;
   }
 
-  synchronized boolean holds(HttpKey key) {
-    return sessions.get(bytes(key), (from, at, length) -> true) != null;
+  synchronized boolean contains(HttpKey key) {
+    return sessions.get(encodeKey(key), (from, at, length) -> true) != null;
   }
 
   /** Returns the number of sessions in the given service. */
   synchronized int size(ServiceId service) {
-    return services.getOrDefault(service, 0);
+    return countByService.getOrDefault(service, 0);
   }
 
   /** Returns the keys of a point-in-time view of all sessions. The keys are decoded lazily. */
@@ -152,13 +152,13 @@ public final class Mirror {
   /** Stores a session that Pound reported. Returns null if the mirror is full. */
   synchronized @Nullable Mirrored put(HttpSession session, long generation) {
     HttpKey key = session.key();
-    Mirrored known = mirrored(key);
+    Mirrored known = find(key);
     if (known == null) {
-      if (sessions.size() >= bound) {
+      if (sessions.size() >= capacity) {
         overflows++;
         return null;
       }
-      services.merge(ServiceId.of(key), 1, Integer::sum);
+      countByService.merge(ServiceId.of(key), 1, Integer::sum);
     }
     Mirrored now = new Mirrored(this, session, generation, known);
     write(now);
@@ -168,12 +168,13 @@ public final class Mirror {
   private void write(Mirrored session) {
     buffer.clear();
     session.write(buffer);
-    boolean unused = sessions.put(buffer.array(), buffer.position(), PackedMap.Gone.UNSEEN);
+    boolean unused =
+        sessions.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
   }
 
   /** Updates the source's bookkeeping for a session, if the session still exists. */
-  synchronized void change(HttpKey key, Consumer<Mirrored> change) {
-    Mirrored now = mirrored(key);
+  synchronized void update(HttpKey key, Consumer<Mirrored> change) {
+    Mirrored now = find(key);
     if (now != null) {
       change.accept(now);
       write(now);
@@ -182,13 +183,13 @@ public final class Mirror {
 
   /** Removes a session and returns it, or returns null if the session was unknown. */
   synchronized @Nullable Mirrored remove(HttpKey key) {
-    Mirrored gone = mirrored(key);
-    if (gone != null) {
-      boolean unused = sessions.remove(bytes(key), PackedMap.Gone.UNSEEN);
-      services.computeIfPresent(
+    Mirrored removed = find(key);
+    if (removed != null) {
+      boolean unused = sessions.remove(encodeKey(key), PackedMap.RemovalListener.IGNORE);
+      countByService.computeIfPresent(
           ServiceId.of(key), (service, count) -> count > 1 ? count - 1 : null);
     }
-    return gone;
+    return removed;
   }
 
   /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
@@ -214,14 +215,14 @@ public final class Mirror {
    *
    * @return the removed sessions
    */
-  List<Mirrored> removeOlder(long generation, Predicate<HttpSession> test) {
+  List<Mirrored> removeIfNotSeenSince(long generation, Predicate<HttpSession> test) {
     List<Mirrored> absent = new ArrayList<>();
     PackedView.Cursor each = view().cursor();
     while (each.next()) {
       if (generation(each) < generation) {
         HttpSession candidate = read(each).session();
         if (test.test(candidate)) {
-          removeOlder(generation, candidate.key(), absent);
+          removeIfNotSeenSince(generation, candidate.key(), absent);
         }
       }
     }
@@ -232,8 +233,9 @@ public final class Mirror {
    * Checks the generation again under the lock, because the reader thread may have updated the
    * session meanwhile.
    */
-  private synchronized void removeOlder(long generation, HttpKey key, List<Mirrored> absent) {
-    Mirrored now = mirrored(key);
+  private synchronized void removeIfNotSeenSince(
+      long generation, HttpKey key, List<Mirrored> absent) {
+    Mirrored now = find(key);
     if (now != null && now.generation() < generation) {
       absent.add(now);
       Mirrored unused = remove(key);
@@ -242,7 +244,7 @@ public final class Mirror {
 
   /** Removes all sessions. Called after connecting to a different Pound process. */
   synchronized void clear() {
-    sessions = new PackedMap(Mirrored.COUNTED_AT);
-    services.clear();
+    sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
+    countByService.clear();
   }
 }

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A copy of one session in the {@link Mirror}, with the source's bookkeeping. The source's lock
- * guards {@link #reported} and {@link #passedOver}, and their setters write through to the mirror.
+ * guards {@link #reported} and {@link #notAdopted}, and their setters write through to the mirror.
  *
  * <p>The encoding is {@code listener u32 | service u32 | n u8, key[n] | value | last replicated |
  * not adopted | generation i64}. A value is {@code backend u32 | n u8, address[n] | lastAccessMs
@@ -19,14 +19,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Mirrored {
   /** The size of the listener and service IDs that precede the key's length byte. */
-  static final int COUNTED_AT = 2 * Integer.BYTES;
+  static final int KEY_PREFIX_BYTES = 2 * Integer.BYTES;
 
   private static final int VALUE_BYTES =
       Integer.BYTES + 1 + HttpSession.MAX_ADDRESS_BYTES + Long.BYTES;
 
   /** The maximum size of an encoded session. */
   static final int MAX_BYTES =
-      COUNTED_AT + 1 + HttpKey.MAX_KEY_BYTES + 3 * (1 + VALUE_BYTES) + Long.BYTES;
+      KEY_PREFIX_BYTES + 1 + HttpKey.MAX_KEY_BYTES + 3 * (1 + VALUE_BYTES) + Long.BYTES;
 
   private static final long U32 = 0xFFFF_FFFFL;
 
@@ -35,7 +35,7 @@ public final class Mirrored {
   private final long generation;
   private final @Nullable HttpSession previous;
   private @Nullable HttpSession reported;
-  private @Nullable HttpSession passedOver;
+  private @Nullable HttpSession notAdopted;
 
   Mirrored(Mirror mirror, HttpSession session, long generation, @Nullable Mirrored before) {
     this.mirror = mirror;
@@ -43,7 +43,7 @@ public final class Mirrored {
     this.generation = generation;
     this.previous = before == null ? null : before.session;
     this.reported = before == null ? null : before.reported;
-    this.passedOver = before == null ? null : before.passedOver;
+    this.notAdopted = before == null ? null : before.notAdopted;
   }
 
   /** Decodes a session that {@link #write} encoded. */
@@ -51,10 +51,10 @@ public final class Mirrored {
     this.mirror = mirror;
     long listener = from.getInt() & U32;
     long service = from.getInt() & U32;
-    HttpKey key = new HttpKey(farm, listener, service, bytes(from));
-    this.session = value(key, from);
-    this.reported = other(from);
-    this.passedOver = other(from);
+    HttpKey key = new HttpKey(farm, listener, service, readBytes(from));
+    this.session = readValue(key, from);
+    this.reported = readOptionalVersion(from);
+    this.notAdopted = readOptionalVersion(from);
     this.generation = from.getLong();
     this.previous = null;
   }
@@ -80,33 +80,33 @@ public final class Mirrored {
   }
 
   /** Returns the version of the session that was last submitted to the cluster, or null. */
-  @Nullable HttpSession reported() {
+  @Nullable HttpSession lastReplicated() {
     return reported;
   }
 
-  void reported(@Nullable HttpSession told) {
-    reported = told;
-    mirror.change(session.key(), now -> now.reported = told);
+  void setLastReplicated(@Nullable HttpSession replicated) {
+    reported = replicated;
+    mirror.update(session.key(), now -> now.reported = replicated);
   }
 
   /**
    * Returns the version of the session that the leader found in Pound and chose not to replicate,
    * or null.
    */
-  @Nullable HttpSession passedOver() {
-    return passedOver;
+  @Nullable HttpSession notAdopted() {
+    return notAdopted;
   }
 
-  void passedOver(HttpSession then) {
-    passedOver = then;
-    mirror.change(session.key(), now -> now.passedOver = then);
+  void setNotAdopted(HttpSession skippedVersion) {
+    notAdopted = skippedVersion;
+    mirror.update(session.key(), now -> now.notAdopted = skippedVersion);
   }
 
   void write(ByteBuffer to) {
     writeKey(session.key(), to);
     writeValue(session, to);
-    writeOther(reported, to);
-    writeOther(passedOver, to);
+    writeOptionalVersion(reported, to);
+    writeOptionalVersion(notAdopted, to);
     to.putLong(generation);
   }
 
@@ -121,7 +121,7 @@ public final class Mirrored {
     to.putLong(of.lastAccessMs());
   }
 
-  private void writeOther(@Nullable HttpSession other, ByteBuffer to) {
+  private void writeOptionalVersion(@Nullable HttpSession other, ByteBuffer to) {
     if (other == null || other.equals(session)) {
       to.put((byte) (other == null ? 0 : 1));
     } else {
@@ -135,21 +135,21 @@ public final class Mirrored {
     bytes.writeTo(to);
   }
 
-  private static HttpSession value(HttpKey key, ByteBuffer from) {
+  private static HttpSession readValue(HttpKey key, ByteBuffer from) {
     long backend = from.getInt() & U32;
-    Bytes address = bytes(from);
+    Bytes address = readBytes(from);
     return new HttpSession(key, backend, address, from.getLong());
   }
 
-  private @Nullable HttpSession other(ByteBuffer from) {
+  private @Nullable HttpSession readOptionalVersion(ByteBuffer from) {
     return switch (from.get()) {
       case 0 -> null;
       case 1 -> session;
-      default -> value(session.key(), from);
+      default -> readValue(session.key(), from);
     };
   }
 
-  private static Bytes bytes(ByteBuffer from) {
+  private static Bytes readBytes(ByteBuffer from) {
     return Bytes.read(from, from.get() & 0xFF);
   }
 }

@@ -20,7 +20,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    * Generates identities for processes in another PID namespace. They cannot be distinguished, so
    * each connection counts as a new process.
    */
-  private static final AtomicLong STRANGERS = new AtomicLong();
+  private static final AtomicLong UNKNOWN_PROCESS_COUNTER = new AtomicLong();
 
   /**
    * Identifies the listening process from the socket's peer credentials.
@@ -29,8 +29,8 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    *     namespace
    * @throws LinkException if the process runs as an untrusted user or has exited
    */
-  static Peer of(PoundSocket socket, Path path, PeerOwner owner) throws IOException {
-    Credentials credentials = socket.peer();
+  static Peer identify(PoundSocket socket, Path path, PoundUserCheck owner) throws IOException {
+    Credentials credentials = socket.peerCredentials();
     int uid = credentials.getUid();
     if (!owner.allows(uid)) {
       throw new LinkException(
@@ -40,16 +40,17 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
               + ": the listening process runs as uid "
               + uid
               + ", not as "
-              + owner.text()
+              + owner.describeAllowedUsers()
               + " (see http.user)");
     }
     int pid = credentials.getPid();
     if (pid == 0) {
-      long made = Files.getLastModifiedTime(path, LinkOption.NOFOLLOW_LINKS).toMillis();
-      return new Peer(new PeerProcess(0, STRANGERS.incrementAndGet()), uid, made);
+      long socketModifiedMs = Files.getLastModifiedTime(path, LinkOption.NOFOLLOW_LINKS).toMillis();
+      return new Peer(
+          new PeerProcess(0, UNKNOWN_PROCESS_COUNTER.incrementAndGet()), uid, socketModifiedMs);
     }
     PeerProcess process =
-        PeerProcess.running(pid)
+        PeerProcess.findRunning(pid)
             .orElseThrow(
                 () ->
                     new LinkException(

@@ -39,13 +39,13 @@ public record PeerProcess(long pid, long startTicks) {
   /**
    * Returns the process that currently has the PID, or empty if there is none or it is a zombie.
    */
-  static Optional<PeerProcess> running(long pid) {
-    return Stat.of(pid).filter(Stat::runs).map(stat -> new PeerProcess(pid, stat.startTicks()));
+  static Optional<PeerProcess> findRunning(long pid) {
+    return Stat.of(pid).filter(Stat::isAlive).map(stat -> new PeerProcess(pid, stat.startTicks()));
   }
 
   /** Returns whether this process still exists and is visible in {@code /proc}. */
   boolean isRunning() {
-    return running(pid).equals(Optional.of(this));
+    return findRunning(pid).equals(Optional.of(this));
   }
 
   /** Returns whether a signal or a debugger has stopped this process. */
@@ -57,18 +57,19 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * Returns when this Pound read its configuration; see {@link #monitor}.
+   * Returns when this Pound read its configuration; see {@link #findMonitor}.
    *
    * @return wall-clock milliseconds, accurate to a few hundredths of a second; empty if the process
    *     has exited
    */
   Optional<Long> configuredAtMs() {
-    List<Stat> line = line();
+    List<Stat> line = forkAncestry();
     if (line.isEmpty()) {
       return Optional.empty();
     }
     long first = line.get(0).startTicks();
-    long ticks = line.size() == 1 ? first : configured(first, line.get(1).startTicks());
+    long ticks =
+        line.size() == 1 ? first : estimateConfigReadTicks(first, line.get(1).startTicks());
     return bootMs().map(boot -> boot + ticks * (1000 / TICKS_PER_SECOND));
   }
 
@@ -77,7 +78,7 @@ public record PeerProcess(long pid, long startTicks) {
    * The first worker's start is preferred, because a script may write the file and then exec Pound
    * as the monitor. For a restarted worker, the monitor's start is used.
    */
-  static long configured(long monitor, long worker) {
+  static long estimateConfigReadTicks(long monitor, long worker) {
     return worker - monitor <= FIRST_WORKER_TICKS ? worker : monitor;
   }
 
@@ -88,20 +89,22 @@ public record PeerProcess(long pid, long startTicks) {
    *
    * @return empty if this process has exited
    */
-  Optional<PeerProcess> monitor() {
-    return line().stream().findFirst().map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));
+  Optional<PeerProcess> findMonitor() {
+    return forkAncestry().stream()
+        .findFirst()
+        .map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));
   }
 
   /**
    * Returns the chain of forked processes from Pound's monitor down to this process, or an empty
    * list if this process has exited.
    */
-  private List<Stat> line() {
+  private List<Stat> forkAncestry() {
     Deque<Stat> line = new ArrayDeque<>();
     Stat.of(pid).filter(stat -> stat.startTicks() == startTicks).ifPresent(line::add);
     while (!line.isEmpty() && line.size() <= MAX_ANCESTORS) {
       Stat eldest = line.getFirst();
-      Optional<Stat> parent = Stat.of(eldest.parent()).filter(eldest::forkedBy);
+      Optional<Stat> parent = Stat.of(eldest.parent()).filter(eldest::isForkOf);
       if (parent.isEmpty()) {
         break;
       }
@@ -149,7 +152,7 @@ public record PeerProcess(long pid, long startTicks) {
       }
     }
 
-    boolean runs() {
+    boolean isAlive() {
       return state != 'Z' && state != 'X';
     }
 
@@ -157,7 +160,7 @@ public record PeerProcess(long pid, long startTicks) {
      * Returns whether both processes have the same name and command line, as after a fork without
      * an exec.
      */
-    boolean forkedBy(Stat other) {
+    boolean isForkOf(Stat other) {
       return name.equals(other.name) && Arrays.equals(commandLine(pid), commandLine(other.pid));
     }
 

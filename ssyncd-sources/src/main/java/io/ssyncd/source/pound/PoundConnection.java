@@ -35,13 +35,13 @@ public final class PoundConnection {
   private final PoundSocket socket;
   private final Peer peer;
   private final FarmFile farm;
-  private final FrameIntake frames;
+  private final PoundFrameHandler frames;
   private final FrameDecoder decoder;
-  private final FrameSender sender;
+  private final PoundFrameSender sender;
   private final DumpWire wire = new DumpWire();
-  private final ReentrantLock asking = new ReentrantLock();
-  private volatile boolean ending;
-  private volatile @Nullable WholeDump dump;
+  private final ReentrantLock dumpRequestLock = new ReentrantLock();
+  private volatile boolean stopRequested;
+  private volatile @Nullable DumpEndDetector dump;
   private volatile @Nullable Dump lastDump;
 
   /**
@@ -55,7 +55,11 @@ public final class PoundConnection {
   private volatile long progressNanos = System.nanoTime();
 
   PoundConnection(
-      PoundLinkConfig config, PoundSocket socket, Peer peer, FarmFile farm, FrameIntake frames)
+      PoundLinkConfig config,
+      PoundSocket socket,
+      Peer peer,
+      FarmFile farm,
+      PoundFrameHandler frames)
       throws IOException {
     this.config = config;
     this.socket = socket;
@@ -63,7 +67,7 @@ public final class PoundConnection {
     this.farm = farm;
     this.frames = frames;
     this.decoder = new FrameDecoder(config.farm(), farm.nameInPound());
-    this.sender = new FrameSender(config, socket);
+    this.sender = new PoundFrameSender(config, socket);
   }
 
   /** Returns the connected Pound process. */
@@ -91,11 +95,11 @@ public final class PoundConnection {
   }
 
   /** Returns whether Pound has stopped reading, or a requested dump makes no progress. */
-  boolean stalled() {
-    return sender.isStuck() || dumpStalled();
+  boolean isStalled() {
+    return sender.isStalled() || isDumpStalled();
   }
 
-  private boolean dumpStalled() {
+  private boolean isDumpStalled() {
     long last = Math.max(progressNanos, sender.progressNanos());
     return dump != null && System.nanoTime() - last > config.answerTimeout().toNanos();
   }
@@ -104,8 +108,8 @@ public final class PoundConnection {
    * Returns whether a frame was only partly sent. Nothing may then be sent to this Pound until it
    * has closed the connection.
    */
-  boolean isCut() {
-    return sender.isCut();
+  boolean isFrameTruncated() {
+    return sender.isFrameTruncated();
   }
 
   /**
@@ -117,22 +121,22 @@ public final class PoundConnection {
   }
 
   /** Requests the first dump. Must be called before the connection is shared with other threads. */
-  void begin() throws IOException {
+  void requestInitialDump() throws IOException {
     CompletableFuture<Dump> unused = requestDumpWithCanary();
   }
 
   /**
-   * Reads frames until Pound disconnects, {@link #endSoon} is called, or {@code onDump} returns
+   * Reads frames until Pound disconnects, {@link #requestStop} is called, or {@code onDump} returns
    * false. Runs on the reader thread.
    *
    * @param buffer a direct buffer of {@link #READ_BYTES} bytes
    * @param onDump called after each completed dump
    * @throws MalformedFrameException if Pound sends invalid data
    */
-  void run(ByteBuffer buffer, DumpHandler onDump) throws IOException {
-    while (!ending && !sender.isCut()) {
-      WholeDump running = dump;
-      int ready = socket.queue().await(running == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
+  void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
+    while (!stopRequested && !sender.isFrameTruncated()) {
+      DumpEndDetector activeDump = dump;
+      int ready = socket.queue().await(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
       int bytes = 0;
       if (ready != 0) {
         bytes = socket.read(buffer.clear());
@@ -140,45 +144,46 @@ public final class PoundConnection {
           return;
         }
         if (bytes > 0) {
-          if (running == null || !running.untaken()) {
+          if (activeDump == null || !activeDump.isRequestUnread()) {
             progressNanos = System.nanoTime();
           }
-          decoder.feed(buffer.flip(), frame -> frames.take(frame, dump));
+          decoder.feed(buffer.flip(), frame -> frames.onFrame(frame, dump));
         }
       }
-      if (running != null && !advance(running, bytes, onDump)) {
+      if (activeDump != null && !advanceDump(activeDump, bytes, onDump)) {
         return;
       }
-      if (sender.isStuck() && socket.queue().unsent().orElse(0) == 0) {
-        sender.taken();
+      if (sender.isStalled() && socket.queue().sendQueueBytes().orElse(0) == 0) {
+        sender.clearStalled();
       }
     }
   }
 
-  private boolean advance(WholeDump running, int bytes, DumpHandler onDump) throws IOException {
-    Dump done = running.advance(bytes, System.nanoTime(), wire);
+  private boolean advanceDump(DumpEndDetector activeDump, int bytes, DumpHandler onDump)
+      throws IOException {
+    Dump done = activeDump.advance(bytes, System.nanoTime(), wire);
     if (done == null) {
       return true;
     }
     sendsBeforeLastDump = sendsBeforeDump;
     lastDump = done;
     dump = null;
-    running.result().complete(done);
-    return onDump.done(done);
+    activeDump.result().complete(done);
+    return onDump.onDumpComplete(done);
   }
 
   /** A callback that the reader thread invokes after each completed dump. */
   interface DumpHandler {
     /** Handles a completed dump. Returns false to close the connection. */
-    boolean done(Dump dump);
+    boolean onDumpComplete(Dump dump);
   }
 
-  private final class DumpWire implements WholeDump.Wire {
+  private final class DumpWire implements DumpEndDetector.DumpSocket {
     private int lastUnsent = Integer.MAX_VALUE;
 
     @Override
-    public OptionalInt unsent() {
-      OptionalInt now = socket.queue().unsent();
+    public OptionalInt sendQueueBytes() {
+      OptionalInt now = socket.queue().sendQueueBytes();
       if (now.orElse(Integer.MAX_VALUE) < lastUnsent) {
         progressNanos = System.nanoTime();
       }
@@ -187,18 +192,18 @@ public final class PoundConnection {
     }
 
     @Override
-    public OptionalInt unread() {
-      return socket.queue().unread();
+    public OptionalInt receiveQueueBytes() {
+      return socket.queue().receiveQueueBytes();
     }
 
     @Override
-    public boolean gone() {
+    public boolean isPeerClosed() {
       return (socket.queue().await(0) & SocketQueue.HUNG_UP) != 0;
     }
 
     @Override
-    public boolean mark() throws IOException {
-      return sender.trySendSmall(to -> FrameEncoder.marker(config.farm(), to));
+    public boolean trySendMarker() throws IOException {
+      return sender.trySendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
     }
   }
 
@@ -221,16 +226,16 @@ public final class PoundConnection {
   }
 
   /** Makes the read loop exit within about 100 ms. */
-  void endSoon() {
-    ending = true;
+  void requestStop() {
+    stopRequested = true;
   }
 
   /** Stops all sending and fails any dump in progress. Called after the read loop has exited. */
-  void left(String why) {
+  void onReaderExit(String why) {
     sender.close();
-    WholeDump running = dump;
-    if (running != null) {
-      running.result().completeExceptionally(new IOException(why));
+    DumpEndDetector activeDump = dump;
+    if (activeDump != null) {
+      activeDump.result().completeExceptionally(new IOException(why));
     }
   }
 
@@ -243,12 +248,12 @@ public final class PoundConnection {
    *     PoundLinkConfig#answerTimeout}
    */
   public Dump dump(boolean prove) throws IOException, InterruptedException {
-    asking.lockInterruptibly();
+    dumpRequestLock.lockInterruptibly();
     try {
       settled();
-      return await(ask(prove));
+      return await(sendDumpRequest(prove));
     } finally {
-      asking.unlock();
+      dumpRequestLock.unlock();
     }
   }
 
@@ -263,12 +268,12 @@ public final class PoundConnection {
    * @return a future that completes with the new dump, or fails if the connection closes
    */
   public CompletableFuture<Dump> request() throws IOException, InterruptedException {
-    asking.lockInterruptibly();
+    dumpRequestLock.lockInterruptibly();
     try {
       settled();
       return requestDumpWithCanary();
     } finally {
-      asking.unlock();
+      dumpRequestLock.unlock();
     }
   }
 
@@ -283,8 +288,8 @@ public final class PoundConnection {
     if (sender.awaitReceived()) {
       // Pause, so that Pound does not read the marker frame in the same recv call as the preceding
       // data.
-      TimeUnit.NANOSECONDS.sleep(WholeDump.APART_NANOS);
-      sender.sendSmall(to -> FrameEncoder.marker(config.farm(), to));
+      TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
+      sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
       sender.awaitReceived();
     }
   }
@@ -296,23 +301,23 @@ public final class PoundConnection {
    * @throws IOException in the same cases as {@link #dump}
    */
   public @Nullable Dump settled() throws IOException, InterruptedException {
-    WholeDump running = dump;
-    return running == null ? lastDump : await(running.result());
+    DumpEndDetector activeDump = dump;
+    return activeDump == null ? lastDump : await(activeDump.result());
   }
 
   private CompletableFuture<Dump> requestDumpWithCanary() throws IOException {
-    return ask(/* prove= */ true);
+    return sendDumpRequest(/* prove= */ true);
   }
 
-  private CompletableFuture<Dump> ask(boolean prove) throws IOException {
+  private CompletableFuture<Dump> sendDumpRequest(boolean prove) throws IOException {
     long generation = frames.nextGeneration();
-    FarmConfig described = farm.describing(peer).config();
+    FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
-        prove && described != null
-            ? Canary.of(described, config.farm(), generation)
+        prove && runningConfig != null
+            ? CanarySession.create(runningConfig, config.farm(), generation)
             : Optional.empty();
-    WholeDump next =
-        new WholeDump(
+    DumpEndDetector next =
+        new DumpEndDetector(
             generation,
             canary.map(HttpSession::key).orElse(null),
             config.dumpQuiet().toNanos(),
@@ -320,7 +325,7 @@ public final class PoundConnection {
     progressNanos = System.nanoTime();
     boolean asked = false;
     try {
-      sender.sendSmall(
+      sender.sendControlFrames(
           to -> {
             canary.ifPresent(session -> FrameEncoder.write(session, to));
             FrameEncoder.syncRequest(config.farm(), to);
@@ -330,9 +335,8 @@ public final class PoundConnection {
       asked = true;
     } finally {
       if (!asked) {
-        dump =
-            null; // The request was not sent, so the silence must not be mistaken for an empty
-                  // dump.
+        dump = null; // The request was not sent, so the silence must not be mistaken for an empty
+        // dump.
       }
     }
     if (!sender.isOpen()) {
@@ -344,12 +348,12 @@ public final class PoundConnection {
   private Dump await(CompletableFuture<Dump> result) throws IOException, InterruptedException {
     while (true) {
       try {
-        return result.get(PoundSocket.PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+        return result.get(PoundSocket.SEND_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (ExecutionException e) {
         throw new IOException(
             config.socket() + ": Pound's session dump failed: " + e.getCause(), e);
       } catch (TimeoutException e) {
-        if (dumpStalled()) {
+        if (isDumpStalled()) {
           throw new IOException(
               config.socket() + ": Pound does not respond to the request for a session dump", e);
         }
@@ -382,6 +386,6 @@ public final class PoundConnection {
    * such a write.
    */
   public int sendBytes() {
-    return Math.min(MAX_SEND, sender.pieceBytes());
+    return Math.min(MAX_SEND, sender.atomicWriteBytes());
   }
 }

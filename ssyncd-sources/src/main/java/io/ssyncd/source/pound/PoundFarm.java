@@ -23,34 +23,34 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PoundFarm {
   private final FarmConfig config;
-  private final FarmLabels labels;
-  private final FarmLabels parts;
-  private final List<ServiceNames> names;
+  private final FarmLabels stickyServiceLabels;
+  private final FarmLabels allServiceLabels;
+  private final List<PoundServiceIdentity> names;
   private final List<Backend> globalBackends;
-  private final String text;
-  private final Instant changed;
+  private final String sessionRelevantText;
+  private final Instant lastChanged;
   private final long longestTtlMs;
   private final long shortestTtlMs;
 
   /**
    * @param names the identifying strings of the services in listeners
    * @param globalBackends the backends of sticky services outside any listener
-   * @param text the configuration lines that affect sessions
-   * @param changed when the file or an included file last changed
+   * @param sessionRelevantText the configuration lines that affect sessions
+   * @param lastChanged when the file or an included file last changed
    */
   PoundFarm(
       FarmConfig config,
-      List<ServiceNames> names,
+      List<PoundServiceIdentity> names,
       List<Backend> globalBackends,
-      String text,
-      Instant changed) {
+      String sessionRelevantText,
+      Instant lastChanged) {
     this.config = config;
-    this.labels = FarmLabels.ofSessions(config, names);
-    this.parts = new FarmLabels(config, names);
+    this.stickyServiceLabels = FarmLabels.forStickyServices(config, names);
+    this.allServiceLabels = new FarmLabels(config, names);
     this.names = List.copyOf(names);
     this.globalBackends = List.copyOf(globalBackends);
-    this.text = text;
-    this.changed = changed;
+    this.sessionRelevantText = sessionRelevantText;
+    this.lastChanged = lastChanged;
     LongSummaryStatistics ttls =
         config.listeners().stream()
             .flatMap(listener -> listener.services().stream())
@@ -101,10 +101,12 @@ public final class PoundFarm {
    * operators do not.
    */
   private static String withoutBlanksAndQuotes(String name) {
-    String text = name.strip();
-    return text.length() > 2 && text.startsWith("\"") && text.endsWith("\"")
-        ? text.substring(1, text.length() - 1)
-        : text;
+    String sessionRelevantText = name.strip();
+    return sessionRelevantText.length() > 2
+            && sessionRelevantText.startsWith("\"")
+            && sessionRelevantText.endsWith("\"")
+        ? sessionRelevantText.substring(1, sessionRelevantText.length() - 1)
+        : sessionRelevantText;
   }
 
   /** Returns the parsed listeners, services and backends. */
@@ -112,19 +114,19 @@ public final class PoundFarm {
     return config;
   }
 
-  String text() {
-    return text;
+  String sessionRelevantText() {
+    return sessionRelevantText;
   }
 
-  Instant changed() {
-    return changed;
+  Instant lastChanged() {
+    return lastChanged;
   }
 
   /**
    * Returns whether both configurations have the same listeners, services, backends and session
    * settings.
    */
-  boolean saysTheSameAs(PoundFarm other) {
+  boolean isEquivalentTo(PoundFarm other) {
     return config.listeners().equals(other.config.listeners())
         && names.equals(other.names)
         && globalBackends.equals(other.globalBackends);
@@ -140,7 +142,7 @@ public final class PoundFarm {
   }
 
   /** Returns whether exactly one listener uses the port that the label encodes. */
-  boolean isOnlyOn(long portLabel) {
+  boolean hasSingleListenerOn(long portLabel) {
     return IntStream.range(0, config.listeners().size())
             .filter(listener -> portLabel(listener) == portLabel)
             .count()
@@ -151,8 +153,8 @@ public final class PoundFarm {
    * Returns the service at the given positions, even if it has no sticky sessions, or null if there
    * is none.
    */
-  FarmLabels.@Nullable Labelled part(int listener, int service) {
-    return parts.at(listener, service);
+  FarmLabels.@Nullable LabelledService serviceAt(int listener, int service) {
+    return allServiceLabels.findByPosition(listener, service);
   }
 
   /**
@@ -179,7 +181,7 @@ public final class PoundFarm {
   }
 
   /** Returns a human-readable name for a listener, service or backend. */
-  String named(PoundState.Part part) {
+  String displayName(PoundState.Part part) {
     String port = "port " + (portLabel(part.listener()) - HttpKey.FIRST_LABEL);
     if (part.service() < 0) {
       return port;
@@ -197,19 +199,20 @@ public final class PoundFarm {
    * Converts a session from Pound's positional IDs to labels (stable IDs). Returns empty if its
    * service or backend is unknown.
    */
-  public Optional<HttpSession> labelled(HttpSession told) {
-    FarmLabels.Labelled service = labels.at(told.key().listener(), told.key().service());
+  public Optional<HttpSession> labelled(HttpSession reported) {
+    FarmLabels.LabelledService service =
+        stickyServiceLabels.findByPosition(reported.key().listener(), reported.key().service());
     // Pound reports an Emergency backend as backend 0 with a different address. Such sessions are
     // not replicated.
-    if (service == null || config.misplacement(told).isPresent()) {
+    if (service == null || config.findPositionMismatch(reported).isPresent()) {
       return Optional.empty();
     }
     return Optional.of(
         new HttpSession(
-            service.key(told.key()),
-            service.backendLabels[(int) told.backend()],
-            told.address(),
-            told.lastAccessMs()));
+            service.toLabelledKey(reported.key()),
+            service.backendLabels[(int) reported.backend()],
+            reported.address(),
+            reported.lastAccessMs()));
   }
 
   /**
@@ -217,28 +220,29 @@ public final class PoundFarm {
    * is unknown.
    */
   public Optional<HttpKey> labelled(HttpKey positions) {
-    return Optional.ofNullable(labels.at(positions.listener(), positions.service()))
-        .map(service -> service.key(positions));
+    return Optional.ofNullable(
+            stickyServiceLabels.findByPosition(positions.listener(), positions.service()))
+        .map(service -> service.toLabelledKey(positions));
   }
 
   /**
    * Returns whether the session may belong to a service outside any listener. Pound reports all
    * such sessions as listener 0, service 0, backend 0.
    */
-  boolean mayBeGlobal(HttpSession told) {
-    HttpKey key = told.key();
-    if (globalBackends.isEmpty() || !isFirstService(key) || told.backend() != 0) {
+  boolean mayBelongToGlobalService(HttpSession reported) {
+    HttpKey key = reported.key();
+    if (globalBackends.isEmpty() || !isFirstService(key) || reported.backend() != 0) {
       return false;
     }
     Service first = config.service(key);
     return first == null
         || first.backends().isEmpty()
-        || !first.backends().get(0).isAnnouncedAs(told.address())
-        || globalBackends.stream().anyMatch(global -> global.isAnnouncedAs(told.address()));
+        || !first.backends().get(0).isAnnouncedAs(reported.address())
+        || globalBackends.stream().anyMatch(global -> global.isAnnouncedAs(reported.address()));
   }
 
   /** Returns whether the deleted session may belong to a service outside any listener. */
-  boolean mayBeGlobal(Frame.Delete deleted, @Nullable HttpSession known) {
+  boolean mayBelongToGlobalService(Frame.Delete deleted, @Nullable HttpSession known) {
     return !globalBackends.isEmpty()
         && isFirstService(deleted.key())
         && deleted.backend() == 0
@@ -264,27 +268,28 @@ public final class PoundFarm {
   public Place place(HttpSession session) {
     HttpKey key = session.key();
     if (!key.isLabelled()) {
-      Optional<Reason> reason = config.misplacement(session);
+      Optional<Reason> reason = config.findPositionMismatch(session);
       return new Place(reason.isPresent() ? null : session, reason.orElse(null));
     }
-    FarmLabels.Labelled service = labels.named(key);
+    FarmLabels.LabelledService service = stickyServiceLabels.findByLabel(key);
     if (service == null) {
-      return new Place(null, whyNoService(session));
+      return new Place(null, missingServiceReason(session));
     }
-    Integer backend = service.backends.get(session.backend());
+    Integer backend = service.backendPositions.get(session.backend());
     return backend == null
         ? new Place(null, Reason.UNKNOWN_BACKEND)
         : new Place(
             new HttpSession(
-                service.positions(key), backend, session.address(), session.lastAccessMs()),
+                service.toPositionalKey(key), backend, session.address(), session.lastAccessMs()),
             null);
   }
 
-  private Reason whyNoService(HttpSession session) {
-    if (labels.isAmbiguous(session.key())) {
+  private Reason missingServiceReason(HttpSession session) {
+    if (stickyServiceLabels.isAmbiguous(session.key())) {
       return Reason.AMBIGUOUS_SERVICE;
     }
-    boolean backendIsThere = labels.isBackend(session.key().listener(), session.backend());
+    boolean backendIsThere =
+        stickyServiceLabels.hasBackend(session.key().listener(), session.backend());
     return backendIsThere ? Reason.RENAMED_SERVICE : Reason.UNKNOWN_SERVICE;
   }
 
@@ -305,11 +310,11 @@ public final class PoundFarm {
    * Returns whether the key needs no relabelling: it has its service's preferred label, or its
    * label matches no service. Returns false for a key with positions.
    */
-  boolean isNamedSo(HttpKey key) {
+  boolean hasCurrentLabel(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
     }
-    FarmLabels.Labelled service = labels.named(key);
+    FarmLabels.LabelledService service = stickyServiceLabels.findByLabel(key);
     return service == null || service.label == key.service();
   }
 
@@ -321,8 +326,8 @@ public final class PoundFarm {
     if (!key.isLabelled()) {
       return config.service(key) == null ? null : key;
     }
-    FarmLabels.Labelled service = labels.named(key);
-    return service == null ? null : service.positions(key);
+    FarmLabels.LabelledService service = stickyServiceLabels.findByLabel(key);
+    return service == null ? null : service.toPositionalKey(key);
   }
 
   /**

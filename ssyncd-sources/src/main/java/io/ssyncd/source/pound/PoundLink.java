@@ -34,23 +34,23 @@ public final class PoundLink implements AutoCloseable {
   private final PoundLinkConfig config;
   private final FarmFile farm;
   private final Executor executor;
-  private final PeerOwner owner;
+  private final PoundUserCheck userCheck;
   private final Mirror mirror;
   private final SentSessions sent;
   private final PoundTime time;
-  private final FrameIntake frames;
+  private final PoundFrameHandler frames;
   private final Thread reader;
-  private final ReentrantLock sleeping = new ReentrantLock();
-  private final Condition wake = sleeping.newCondition();
+  private final ReentrantLock backoffLock = new ReentrantLock();
+  private final Condition wake = backoffLock.newCondition();
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
-  private final LinkHealth health;
-  private final DeafVerdict deaf;
-  private volatile LinkListener listener = LinkListener.NONE;
+  private final PoundLinkHealth health;
+  private final EventStreamCheck eventStreamCheck;
+  private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
   private volatile boolean closing;
   private volatile @Nullable PoundConnection connection;
   private volatile @Nullable PeerProcess lastProcess;
-  private volatile @Nullable PeerProcess written;
+  private volatile @Nullable PeerProcess lastWrittenProcess;
 
   /**
    * Creates a link that is not yet open.
@@ -62,15 +62,15 @@ public final class PoundLink implements AutoCloseable {
     this.farm = farm;
     this.executor = executor;
     this.path = config.socket();
-    this.owner = new PeerOwner(config.user(), farm);
-    this.health = new LinkHealth(config);
-    this.deaf = new DeafVerdict(config.deafCheck());
+    this.userCheck = new PoundUserCheck(config.user(), farm);
+    this.health = new PoundLinkHealth(config);
+    this.eventStreamCheck = new EventStreamCheck(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTime(config.clock(), farm);
     this.sent =
-        new SentSessions(config, mirror, each -> farm.expired(each, config.clock()), this::later);
-    this.frames = new FrameIntake(mirror, sent, farm, config.clock(), time);
-    this.reader = Threads.newDaemon("pound-" + config.farm(), this::read);
+        new SentSessions(config, mirror, each -> farm.isExpired(each, config.clock()), this::later);
+    this.frames = new PoundFrameHandler(mirror, sent, farm, config.clock(), time);
+    this.reader = Threads.newDaemon("pound-" + config.farm(), this::reconnectLoop);
   }
 
   /** Starts connecting in the background and returns immediately. */
@@ -120,7 +120,7 @@ public final class PoundLink implements AutoCloseable {
     return other.equals(connection);
   }
 
-  @Nullable PoundConnection connected() {
+  @Nullable PoundConnection currentConnection() {
     return connection;
   }
 
@@ -135,21 +135,21 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns the number of session additions and updates that Pound reported outside dumps. */
-  long traffic() {
-    return frames.traffic();
+  long clientEventCount() {
+    return frames.clientEventCount();
   }
 
   /**
    * Returns the number of events that were ignored because they may belong to a service outside any
    * listener.
    */
-  long global() {
-    return frames.global();
+  long globalServiceEventCount() {
+    return frames.globalServiceEventCount();
   }
 
   /** Records that the sink has written the replicated sessions to the given Pound process. */
   public void written(PeerProcess process) {
-    written = process;
+    lastWrittenProcess = process;
   }
 
   /**
@@ -158,7 +158,7 @@ public final class PoundLink implements AutoCloseable {
    */
   public boolean isUnwritten() {
     PoundConnection now = connection;
-    return now != null && (!now.peer().process().equals(written) || time.needsRewrite());
+    return now != null && (!now.peer().process().equals(lastWrittenProcess) || time.needsRewrite());
   }
 
   /** Returns the most recently connected Pound process, or null if there was none. */
@@ -171,7 +171,7 @@ public final class PoundLink implements AutoCloseable {
    * was none.
    */
   @Nullable PeerProcess written() {
-    return written;
+    return lastWrittenProcess;
   }
 
   /**
@@ -181,7 +181,9 @@ public final class PoundLink implements AutoCloseable {
   public Duration deafPause(PoundConnection on) {
     Dump last = on.lastDump();
     boolean isDeaf = last != null && last.liveness() == Dump.Liveness.DEAF;
-    return isDeaf ? deaf.pause(on.peer().process(), System.nanoTime()) : Duration.ZERO;
+    return isDeaf
+        ? eventStreamCheck.timeUntilNextCheck(on.peer().process(), System.nanoTime())
+        : Duration.ZERO;
   }
 
   /**
@@ -209,8 +211,8 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Sets the sink's callback for sessions that Pound has deleted. The callback must not block. */
-  public void whenGone(Consumer<HttpKey> by) {
-    frames.whenGone(by);
+  public void whenGone(Consumer<HttpKey> callback) {
+    frames.setDeletionCallback(callback);
   }
 
   /** Returns the sessions that the sink has sent since the last dump. */
@@ -224,9 +226,9 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Sets the single listener for link events, replacing any previous listener. */
-  void listen(LinkListener by) {
-    listener = by;
-    frames.listen(by);
+  void setListener(PoundLinkListener callback) {
+    listener = callback;
+    frames.setListener(callback);
   }
 
   /** Returns the current status of the link. Never blocks. */
@@ -241,47 +243,46 @@ public final class PoundLink implements AutoCloseable {
         mirror.size(),
         mirror.bound(),
         mirror.overflows(),
-        frames.events(),
-        health.malformed(),
-        frames.late(),
-        frames.unexpected(),
-        health.connections(),
+        frames.frameCount(),
+        health.protocolErrorCount(),
+        frames.expiredOnArrivalCount(),
+        frames.unexpectedFrameCount(),
+        health.connectionCount(),
         warnings);
   }
 
   // Runs on the reader thread: connects to Pound, reads its events, and reconnects with a backoff
   // until the link is closed.
 
-  private void read() {
+  private void reconnectLoop() {
     Backoff backoff = config.reconnect().newBackoff();
     while (!closing) {
-      boolean useful = false;
+      boolean completedDump = false;
       try {
-        farm
-            .refresh(); // The socket's path and expected owner come from pound.cfg, which was just
-                        // read again.
+        farm.refresh(); // The socket's path and expected owner come from pound.cfg, which was just
+        // read again.
         path = config.socket(farm.nameInPound());
-        useful = follow(PoundSocket.connect(path));
+        completedDump = readUntilDisconnected(PoundSocket.connect(path));
       } catch (LinkException e) {
-        health.broken(e.warning());
+        health.onConnectionFailure(e.warning());
       } catch (IOException e) {
-        health.broken(unreachable(e.getMessage()));
+        health.onConnectionFailure(unreachableWarning(e.getMessage()));
       } catch (RuntimeException | LinkageError e) {
         // A LinkageError means that jnr's native library could not be unpacked or loaded.
         log.error(
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
-        health.broken(unreachable("internal error: " + e));
+        health.onConnectionFailure(unreachableWarning("internal error: " + e));
       }
-      if (useful) {
+      if (completedDump) {
         backoff.reset();
       } else {
         backoff.increase();
       }
-      pause(backoff.current());
+      sleepUnlessClosed(backoff.current());
     }
   }
 
-  private Warning unreachable(@Nullable String why) {
+  private Warning unreachableWarning(@Nullable String why) {
     return WarningCatalogue.POUND_UNREACHABLE.with(path + ": " + why);
   }
 
@@ -289,47 +290,48 @@ public final class PoundLink implements AutoCloseable {
    * Reads from one connection until it ends. Returns whether a dump completed and no protocol error
    * occurred.
    */
-  private boolean follow(PoundSocket socket) throws IOException {
-    PoundConnection now = begin(socket);
-    Warning end = unreachable("Pound closed the connection");
+  private boolean readUntilDisconnected(PoundSocket socket) throws IOException {
+    PoundConnection now = initConnection(socket);
+    Warning end = unreachableWarning("Pound closed the connection");
     boolean frames = true;
     try {
-      listener.connected(now.peer().process());
-      now.run(buffer, dump -> dumped(now, dump));
+      listener.onConnected(now.peer().process());
+      now.readLoop(buffer, dump -> onDumpComplete(now, dump));
     } catch (MalformedFrameException e) {
       frames = false;
       end = WarningCatalogue.POUND_GARBAGE.with(path + ": " + e.getMessage());
-      health.garbage(end);
+      health.onProtocolError(end);
     } catch (IOException e) {
-      end = unreachable(e.getMessage());
+      end = unreachableWarning(e.getMessage());
     } finally {
       connection = null;
       if (!closing) {
-        health.broken(end);
+        health.onConnectionFailure(end);
       }
-      now.left(end.text());
-      new CleanClose(path, now.peer(), config, buffer).end(socket, now.isCut());
+      now.onReaderExit(end.text());
+      new PoundGracefulClose(path, now.peer(), config, buffer)
+          .close(socket, now.isFrameTruncated());
     }
     return frames && now.lastDump() != null;
   }
 
-  private PoundConnection begin(PoundSocket socket) throws IOException {
+  private PoundConnection initConnection(PoundSocket socket) throws IOException {
     boolean begun = false;
     try {
-      Peer peer = Peer.of(socket, path, owner);
+      Peer peer = Peer.identify(socket, path, userCheck);
       if (!peer.process().equals(lastProcess)) {
         mirror.clear();
         lastProcess = peer.process();
       }
       // Read pound.cfg again, because it may have changed just before this Pound process started.
       farm.refresh();
-      farm.bind(peer);
+      farm.onConnected(peer);
       PoundConnection now = new PoundConnection(config, socket, peer, farm, frames);
-      now.begin();
-      health.connected(peer.process());
+      now.requestInitialDump();
+      health.onConnected(peer.process());
       connection = now;
       if (closing) {
-        now.endSoon();
+        now.requestStop();
       }
       begun = true;
       return now;
@@ -341,25 +343,26 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Handles a completed dump on the reader thread. Returns false to force a reconnect. */
-  private boolean dumped(PoundConnection now, Dump dump) {
+  private boolean onDumpComplete(PoundConnection now, Dump dump) {
     PeerProcess process = now.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
-      int times = deaf.passed(process, System.nanoTime());
-      if (times <= 2) { // Log only the first two failures, because the check repeats indefinitely.
+      int consecutiveFailures = eventStreamCheck.recordFailure(process, System.nanoTime());
+      if (consecutiveFailures
+          <= 2) { // Log only the first two failures, because the check repeats indefinitely.
         log.warn(
             "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
                 + " {}",
             config.farm(),
             process.pid(),
-            times == 1 ? "Reconnecting." : "Restart Pound's worker process.");
+            consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      return times
+      return consecutiveFailures
           > 1; // Reconnect after the first failure only. That restores the events if another
-               // program's
+      // program's
       // connection had stopped them.
     }
     if (dump.proves()) {
-      deaf.lifted();
+      eventStreamCheck.recordSuccess();
     }
     log.info(
         "Farm {}: received a session dump from Pound (pid {}) with {} sessions; event stream state:"
@@ -368,7 +371,7 @@ public final class PoundLink implements AutoCloseable {
         process.pid(),
         mirror.size(),
         dump.liveness());
-    later(() -> settle(dump));
+    later(() -> removeSessionsAbsentFromDump(dump));
     return true;
   }
 
@@ -376,19 +379,19 @@ public final class PoundLink implements AutoCloseable {
    * Removes the sessions that a dump lacks, but only if Pound was shown to send events. If the dump
    * may be incomplete, only expired sessions are removed.
    */
-  private void settle(Dump dump) {
+  private void removeSessionsAbsentFromDump(Dump dump) {
     List<Mirrored> absent = List.of();
     if (dump.proves()) {
       absent =
-          mirror.removeOlder(
+          mirror.removeIfNotSeenSince(
               dump.generation(),
-              session -> dump.end() == Dump.End.MARKER || farm.expired(session, config.clock()));
+              session -> dump.end() == Dump.End.MARKER || farm.isExpired(session, config.clock()));
       for (Mirrored session : absent) {
         HttpSession unused = sent.remove(session.session().key());
-        frames.gone(session.session().key());
+        frames.notifyDeleted(session.session().key());
       }
     }
-    listener.dumped(dump, absent);
+    listener.onDumpComplete(dump, absent);
   }
 
   /** Runs a task on the link's executor. The task is skipped if the executor has shut down. */
@@ -403,8 +406,8 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  private void pause(Duration time) {
-    sleeping.lock();
+  private void sleepUnlessClosed(Duration time) {
+    backoffLock.lock();
     try {
       long left = time.toNanos();
       while (left > 0 && !closing) {
@@ -413,7 +416,7 @@ public final class PoundLink implements AutoCloseable {
     } catch (InterruptedException e) {
       closing = true;
     } finally {
-      sleeping.unlock();
+      backoffLock.unlock();
     }
   }
 
@@ -423,16 +426,16 @@ public final class PoundLink implements AutoCloseable {
    */
   @Override
   public void close() {
-    sleeping.lock();
+    backoffLock.lock();
     try {
       closing = true;
       wake.signalAll();
     } finally {
-      sleeping.unlock();
+      backoffLock.unlock();
     }
     PoundConnection now = connection;
     if (now != null) {
-      now.endSoon();
+      now.requestStop();
     }
     try {
       reader.join(config.closeTimeout().multipliedBy(4).toMillis());

@@ -203,14 +203,14 @@ public record PoundLinkConfig(
     return with(draft -> draft.clock = value);
   }
 
-  private PoundLinkConfig with(Consumer<Draft> change) {
-    Draft draft = new Draft();
+  private PoundLinkConfig with(Consumer<Builder> change) {
+    Builder draft = new Builder();
     change.accept(draft);
-    return draft.config();
+    return draft.build();
   }
 
   /** A mutable copy of the settings, used by the {@code with} methods. */
-  private final class Draft {
+  private final class Builder {
     private Path socketDirectory = socketDirectory();
     private String farm = farm();
     private Optional<String> user = user();
@@ -227,7 +227,7 @@ public record PoundLinkConfig(
     private Adopt adopt = adopt();
     private HostClock clock = clock();
 
-    PoundLinkConfig config() {
+    PoundLinkConfig build() {
       return new PoundLinkConfig(
           socketDirectory,
           farm,

@@ -64,9 +64,9 @@ public final class PoundMonitor {
    */
   public Readiness check() {
     long now = System.nanoTime();
-    PoundConnection connection = link.connected();
+    PoundConnection connection = link.currentConnection();
     if (connection == null) {
-      return disconnected(now);
+      return readinessWhileDisconnected(now);
     }
     PeerProcess process = connection.peer().process();
     if (connection != watched) {
@@ -81,7 +81,7 @@ public final class PoundMonitor {
     } else if (now - runningNanos > GRACE.toNanos()) {
       return Readiness.unavailable("Pound (pid " + process.pid() + ") is stopped by a signal");
     }
-    if (connection.stalled() || isPingOverdue(connection, now)) {
+    if (connection.isStalled() || isPingOverdue(connection, now)) {
       return Readiness.unavailable("Pound does not read its session socket");
     }
     if (detector != null && detector.wasDetected()) {
@@ -96,7 +96,7 @@ public final class PoundMonitor {
           link.config().farm(),
           link.socket());
       detector = null;
-      connection.endSoon();
+      connection.requestStop();
     }
     Dump dump = connection.lastDump();
     if (dump == null) {
@@ -112,10 +112,10 @@ public final class PoundMonitor {
    * from any thread.
    */
   public Readiness connectionState() {
-    return link.connected() == null ? CONNECTING : Readiness.READY;
+    return link.currentConnection() == null ? CONNECTING : Readiness.READY;
   }
 
-  private Readiness disconnected(long now) {
+  private Readiness readinessWhileDisconnected(long now) {
     Warning problem = link.problem();
     boolean reconnecting =
         watched != null

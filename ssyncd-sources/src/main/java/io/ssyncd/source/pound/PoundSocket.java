@@ -23,7 +23,7 @@ import jnr.unixsocket.UnixSocketOptions;
  */
 final class PoundSocket implements Closeable {
   /** The maximum time that a single write or connect call blocks. */
-  static final Duration PATIENCE = Duration.ofMillis(200);
+  static final Duration SEND_TIMEOUT = Duration.ofMillis(200);
 
   private final UnixSocketChannel channel;
   private final SocketQueue queue;
@@ -47,7 +47,7 @@ final class PoundSocket implements Closeable {
     UnixSocketChannel channel = UnixSocketChannel.create();
     boolean connected = false;
     try {
-      channel.setOption(UnixSocketOptions.SO_SNDTIMEO, (int) PATIENCE.toMillis());
+      channel.setOption(UnixSocketOptions.SO_SNDTIMEO, (int) SEND_TIMEOUT.toMillis());
       connected = channel.connect(new UnixSocketAddress(path.toString()));
       if (!connected) {
         throw new LinkException(
@@ -62,7 +62,7 @@ final class PoundSocket implements Closeable {
           WarningCatalogue.POUND_UNREACHABLE.code(),
           path
               + ": "
-              + lowerCase(String.valueOf(e.getMessage()))
+              + uncapitalize(String.valueOf(e.getMessage()))
               + "; check that the farm's Pound is running and was started with -s",
           e);
     } finally {
@@ -72,14 +72,14 @@ final class PoundSocket implements Closeable {
     }
   }
 
-  private static String lowerCase(String message) {
+  private static String uncapitalize(String message) {
     return message.isEmpty()
         ? "cannot connect"
         : Character.toLowerCase(message.charAt(0)) + message.substring(1);
   }
 
   /** Returns the credentials of the process that listens on the socket. */
-  Credentials peer() throws IOException {
+  Credentials peerCredentials() throws IOException {
     return channel.getOption(UnixSocketOptions.SO_PEERCRED);
   }
 
@@ -92,7 +92,7 @@ final class PoundSocket implements Closeable {
    * Returns a new view of the kernel's socket buffers for a sending thread, because a view is not
    * thread-safe.
    */
-  SocketQueue sendersQueue() {
+  SocketQueue newSenderQueue() {
     return new SocketQueue(channel.getFD());
   }
 
@@ -100,7 +100,7 @@ final class PoundSocket implements Closeable {
    * Returns the largest write that the kernel accepts and delivers atomically. {@code
    * unix_stream_sendmsg} splits writes at half of the send buffer size minus 64 bytes.
    */
-  int pieceBytes() throws IOException {
+  int maxAtomicWriteBytes() throws IOException {
     return channel.getOption(UnixSocketOptions.SO_SNDBUF) / 2 - 64;
   }
 
@@ -128,7 +128,8 @@ final class PoundSocket implements Closeable {
   }
 
   /**
-   * Writes as many bytes as fit into the send buffer, waiting up to {@link #PATIENCE} for space.
+   * Writes as many bytes as fit into the send buffer, waiting up to {@link #SEND_TIMEOUT} for
+   * space.
    *
    * @param from a direct buffer, whose position is advanced
    * @return the number of bytes written, or 0 on timeout
@@ -149,7 +150,7 @@ final class PoundSocket implements Closeable {
   /**
    * Half-closes the socket. Pound then closes its side, and the reader sees the end of the stream.
    */
-  void endOutput() throws IOException {
+  void shutdownOutput() throws IOException {
     channel.shutdownOutput();
   }
 

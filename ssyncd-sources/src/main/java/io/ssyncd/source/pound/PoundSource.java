@@ -8,7 +8,7 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.source.polled.RecentlyCreated;
+import io.ssyncd.source.polled.RecentlyCreatedRecords;
 import io.ssyncd.table.TableView;
 import java.util.List;
 import java.util.OptionalLong;
@@ -37,14 +37,14 @@ public final class PoundSource implements SessionSource {
   private final PoundLinkConfig config;
   private final Object lock = new Object();
   private final ProcessBinding binding = new ProcessBinding();
-  private final Reports reports;
-  private final RecentlyCreated created = new RecentlyCreated();
+  private final SessionChangePublisher publisher;
+  private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
   /**
-   * Stays set after ingest starts, in order to receive the session events that {@link #reports}
+   * Stays set after ingest starts, in order to receive the session events that {@link #publisher}
    * does not handle yet.
    */
-  private @Nullable StandbyReports standby;
+  private @Nullable StandbySessionPublisher standby;
 
   /**
    * The clock error at which a rewrite of Pound's sessions was last requested. Only the worker
@@ -63,8 +63,8 @@ public final class PoundSource implements SessionSource {
     this.config = link.config();
     this.feed = Feed.farm(config.farm());
     this.scope = Scope.farm(config.farm());
-    this.reports = new Reports(link);
-    link.listen(new Listener());
+    this.publisher = new SessionChangePublisher(link);
+    link.setListener(new Listener());
   }
 
   @Override
@@ -74,18 +74,18 @@ public final class PoundSource implements SessionSource {
 
   @Override
   public void start(Intake to) {
-    PoundConnection now = link.connected();
+    PoundConnection now = link.currentConnection();
     synchronized (lock) {
-      reports.begin(to);
-      binding.begin(now == null ? null : now.peer().process(), link.written());
+      publisher.reset(to);
+      binding.bind(now == null ? null : now.peer().process(), link.written());
     }
-    later(this::catchUp);
+    runOnWorker(this::catchUp);
   }
 
   @Override
   public void stop() {
     synchronized (lock) {
-      reports.begin(null);
+      publisher.reset(null);
       standby = null;
     }
   }
@@ -101,9 +101,10 @@ public final class PoundSource implements SessionSource {
 
   @Override
   public void startStandby(StandbyIntake to, long sinceMs) {
-    StandbyReports next = new StandbyReports(link, to, sinceMs, naming(to.readsLabels()), created);
+    StandbySessionPublisher next =
+        new StandbySessionPublisher(link, to, sinceMs, selectNaming(to.readsLabels()), created);
     synchronized (lock) {
-      reports.begin(null);
+      publisher.reset(null);
       standby = next;
     }
   }
@@ -124,15 +125,15 @@ public final class PoundSource implements SessionSource {
    * Updates whether standby mode identifies sessions by label or by position. The reader thread
    * must not query that itself.
    */
-  private void renameStandby() {
-    StandbyReports current;
+  private void refreshStandbyNaming() {
+    StandbySessionPublisher current;
     synchronized (lock) {
       current = standby;
     }
     if (current != null) {
-      Naming now = naming(current.intake().readsLabels());
+      PoundKeyScheme now = selectNaming(current.intake().readsLabels());
       synchronized (lock) {
-        current.naming(now);
+        current.setNaming(now);
       }
     }
   }
@@ -140,12 +141,12 @@ public final class PoundSource implements SessionSource {
   @Override
   public void resync() {
     synchronized (lock) {
-      reports.again();
+      publisher.onCapacityAvailable();
     }
-    later(this::catchUp);
+    runOnWorker(this::catchUp);
   }
 
-  private void later(Runnable task) {
+  private void runOnWorker(Runnable task) {
     try {
       worker.execute(task);
     } catch (RejectedExecutionException e) {
@@ -160,17 +161,17 @@ public final class PoundSource implements SessionSource {
    * Returns whether this source may publish the sessions of the given Pound process. If Pound was
    * restarted, notifies the intake once.
    */
-  private boolean accepted(PeerProcess process) {
+  private boolean verifyProcess(PeerProcess process) {
     Intake to;
     synchronized (lock) {
-      to = reports.intake();
-      if (to == null || reports.state() == Reports.State.REPLACED) {
+      to = publisher.intake();
+      if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
       if (binding.accepts(process)) {
         return true;
       }
-      reports.replaced();
+      publisher.onPoundRestarted();
     }
     log.warn(
         "Farm {}: Pound was restarted (new pid {}). Replication of the farm's changes is paused"
@@ -186,13 +187,13 @@ public final class PoundSource implements SessionSource {
    * session dump, because the next dump triggers the comparison.
    */
   private void catchUp() {
-    PoundConnection now = link.connected();
-    if (now == null || !accepted(now.peer().process())) {
+    PoundConnection now = link.currentConnection();
+    if (now == null || !verifyProcess(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() != Dump.Liveness.DEAF) {
-      compare(naming(), dump.generation());
+      publishDifferences(selectNaming(), dump.generation());
     }
   }
 
@@ -201,40 +202,42 @@ public final class PoundSource implements SessionSource {
    * used if some member cannot read labels, or if Pound's loaded configuration is unknown.
    * Positions agree on most members, and the others reject a session whose backend address differs.
    */
-  private Naming naming() {
+  private PoundKeyScheme selectNaming() {
     Intake to;
     synchronized (lock) {
-      to = reports.intake();
+      to = publisher.intake();
     }
-    return naming(to != null && to.readsLabels());
+    return selectNaming(to != null && to.readsLabels());
   }
 
-  private Naming naming(boolean readsLabels) {
+  private PoundKeyScheme selectNaming(boolean readsLabels) {
     PoundFarm running = link.farm().running();
-    return running == null || !readsLabels ? new Naming.Positions() : new Naming.Labels(running);
+    return running == null || !readsLabels
+        ? new PoundKeyScheme.Positions()
+        : new PoundKeyScheme.Labels(running);
   }
 
   /**
    * Moves the farm's replicated sessions to the keys that result from the current service labels.
    */
   private void relabel() {
-    Intake to = speaking();
+    Intake to = activeIntake();
     if (to == null) {
       return;
     }
-    Naming naming;
+    PoundKeyScheme naming;
     synchronized (lock) {
-      naming = reports.naming();
+      naming = publisher.naming();
     }
-    if (naming instanceof Naming.Labels labels) {
-      Relabelling.of(
+    if (naming instanceof PoundKeyScheme.Labels labels) {
+      SessionKeyMigration.migrate(
           labels.farm(),
           to.table(),
           to.table().records(scope),
           (from, here, now, isKnown) -> {
             synchronized (lock) {
-              return reports.state() == Reports.State.REPORTING
-                  && reports.move(from, here, now, isKnown);
+              return publisher.state() == SessionChangePublisher.State.REPORTING
+                  && publisher.move(from, here, now, isKnown);
             }
           });
     }
@@ -248,44 +251,44 @@ public final class PoundSource implements SessionSource {
    * because an inconclusive dump does not remove them from the mirror. If Pound still has such a
    * session, its next event publishes it.
    */
-  private void compare(Naming naming, long sinceDump) {
+  private void publishDifferences(PoundKeyScheme naming, long sinceDump) {
     Long run;
     Intake to;
     synchronized (lock) {
       // From here on the reader thread publishes changes itself, so no change is missed during the
       // comparison.
-      run = reports.reporting(naming);
-      to = reports.intake();
+      run = publisher.reporting(naming);
+      to = publisher.intake();
     }
     if (run == null || to == null) {
       return;
     }
     relabel(); // Relabelling runs first, so that newer local sessions overwrite the relabelled
-               // ones.
+    // ones.
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
-      HttpSession known = naming.known(table, key);
+      HttpSession known = naming.findReplicated(table, key);
       HttpSession found = known == null ? link.mirror().get(key) : null;
       boolean leftover =
-          found != null && naming.session(found).filter(table::isLeftover).isPresent();
+          found != null && naming.toReplicatedSession(found).filter(table::isLeftover).isPresent();
       synchronized (lock) {
-        if (!reports.reporting(run)) {
+        if (!publisher.reporting(run)) {
           return;
         }
-        Mirrored session = link.mirror().mirrored(key);
+        Mirrored session = link.mirror().find(key);
         if (session == null) {
           continue; // Pound has deleted the session in the meantime.
         }
         if (session.generation() < sinceDump) {
-          session.reported(null); // The replicated version of this session is unknown.
+          session.setLastReplicated(null); // The replicated version of this session is unknown.
         } else {
-          reports.compare(session, known, leftover && session.session().equals(found));
+          publisher.compare(session, known, leftover && session.session().equals(found));
         }
       }
     }
     synchronized (lock) {
-      if (reports.reporting(run)) {
-        reports.compared();
+      if (publisher.reporting(run)) {
+        publisher.onComparisonComplete();
       }
     }
   }
@@ -296,24 +299,24 @@ public final class PoundSource implements SessionSource {
    */
   public void tick() {
     requestRewriteAfterClockStep();
-    renameStandby();
-    speakAsIsDueNow();
-    Intake to = speaking();
+    refreshStandbyNaming();
+    resyncIfNamingChanged();
+    Intake to = activeIntake();
     if (to == null) {
       return;
     }
     List<HttpKey> unconfirmed;
-    Naming naming;
+    PoundKeyScheme naming;
     synchronized (lock) {
-      reports.tellDue();
-      naming = reports.naming();
-      unconfirmed = reports.held().unconfirmed();
+      publisher.publishDueDeletes();
+      naming = publisher.naming();
+      unconfirmed = publisher.delayedDeletes().unconfirmedKeys();
     }
     TableView table = to.table();
     for (HttpKey key : unconfirmed) {
-      if (naming.key(key).map(table::get).isEmpty()) {
+      if (naming.toReplicatedKey(key).map(table::get).isEmpty()) {
         synchronized (lock) {
-          reports.held().confirmed(key);
+          publisher.delayedDeletes().markCommitted(key);
         }
       }
     }
@@ -329,16 +332,16 @@ public final class PoundSource implements SessionSource {
       return;
     }
     OptionalLong error = OptionalLong.of(link.time().errorMs());
-    Intake to = error.equals(rewriteRequestedAtError) ? null : speaking();
+    Intake to = error.equals(rewriteRequestedAtError) ? null : activeIntake();
     if (to == null) {
       return;
     }
     rewriteRequestedAtError = error;
     synchronized (lock) {
-      if (reports.intake() == null) {
+      if (publisher.intake() == null) {
         return;
       }
-      reports.replaced();
+      publisher.onPoundRestarted();
     }
     log.warn(
         "Farm {}: this host's clock stepped forward, so Pound would expire its sessions early."
@@ -351,11 +354,13 @@ public final class PoundSource implements SessionSource {
    * Compares all sessions again if their key format has changed. That happens when all members
    * start to support labels, or when Pound's loaded configuration becomes known.
    */
-  private void speakAsIsDueNow() {
-    Naming now = naming();
+  private void resyncIfNamingChanged() {
+    PoundKeyScheme now = selectNaming();
     boolean changed;
     synchronized (lock) {
-      changed = reports.state() == Reports.State.REPORTING && !reports.naming().equals(now);
+      changed =
+          publisher.state() == SessionChangePublisher.State.REPORTING
+              && !publisher.naming().equals(now);
     }
     if (changed) {
       catchUp();
@@ -367,26 +372,26 @@ public final class PoundSource implements SessionSource {
    * Must be called on the worker thread.
    */
   public void expire() {
-    Intake to = speaking();
+    Intake to = activeIntake();
     if (to == null) {
       return;
     }
-    ExpirySweep sweep = new ExpirySweep(link.farm(), link.mirror(), config);
+    PoundExpirySweep sweep = new PoundExpirySweep(link.farm(), link.mirror(), config);
     List<HttpKey> outlived = sweep.outlived(to.table().records(scope));
-    if (sweep.spared() > 0) {
+    if (sweep.sparedByClockStep() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"
               + " may be younger than they appear.",
           config.farm(),
-          sweep.spared());
+          sweep.sparedByClockStep());
     }
     for (HttpKey key : outlived) {
       synchronized (lock) {
-        if (reports.state() != Reports.State.REPORTING) {
+        if (publisher.state() != SessionChangePublisher.State.REPORTING) {
           return;
         }
-        if (sweep.stillOutlived(key)) {
-          reports.expire(key, sweep.here(key));
+        if (sweep.isStillExpired(key)) {
+          publisher.expire(key, sweep.toPoundKey(key));
         }
       }
     }
@@ -397,14 +402,16 @@ public final class PoundSource implements SessionSource {
    * Returns the intake if this source is publishing and Pound is connected and sending session
    * events; otherwise null. Without session events, no session may be deleted or expired.
    */
-  private @Nullable Intake speaking() {
-    PoundConnection now = link.connected();
+  private @Nullable Intake activeIntake() {
+    PoundConnection now = link.currentConnection();
     Dump dump = now == null ? null : now.lastDump();
     if (dump == null || dump.liveness() == Dump.Liveness.DEAF) {
       return null;
     }
     synchronized (lock) {
-      return reports.state() == Reports.State.REPORTING ? reports.intake() : null;
+      return publisher.state() == SessionChangePublisher.State.REPORTING
+          ? publisher.intake()
+          : null;
     }
   }
 
@@ -418,7 +425,7 @@ public final class PoundSource implements SessionSource {
 
   @Override
   public boolean isDeaf() {
-    PoundConnection now = link.connected();
+    PoundConnection now = link.currentConnection();
     Dump dump = now == null ? null : now.lastDump();
     return dump != null && dump.liveness() == Dump.Liveness.DEAF;
   }
@@ -426,13 +433,13 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return reports.notAdopted();
+      return publisher.notAdopted();
     }
   }
 
   @Override
   public long traffic() {
-    return link.traffic();
+    return link.clientEventCount();
   }
 
   /**
@@ -441,7 +448,7 @@ public final class PoundSource implements SessionSource {
    */
   public boolean reporting() {
     synchronized (lock) {
-      return reports.state() == Reports.State.REPORTING;
+      return publisher.state() == SessionChangePublisher.State.REPORTING;
     }
   }
 
@@ -450,49 +457,49 @@ public final class PoundSource implements SessionSource {
    */
   public long untold() {
     synchronized (lock) {
-      return reports.nameless() + link.global();
+      return publisher.unknownServiceCount() + link.globalServiceEventCount();
     }
   }
 
   /** Returns the counters that are exported as metrics. */
   public SourceCounters counters() {
     synchronized (lock) {
-      return reports.counters();
+      return publisher.counters();
     }
   }
 
   /** Handles the connection and session events from Pound. */
-  private final class Listener implements LinkListener {
+  private final class Listener implements PoundLinkListener {
     @Override
-    public void connected(PeerProcess process) {
-      boolean unused = accepted(process);
-      later(PoundSource.this::renameStandby);
+    public void onConnected(PeerProcess process) {
+      boolean unused = verifyProcess(process);
+      runOnWorker(PoundSource.this::refreshStandbyNaming);
     }
 
     @Override
-    public void told(Mirrored session, boolean dumping) {
+    public void onSessionReported(Mirrored session, boolean dumping) {
       synchronized (lock) {
-        if (!reports.told(session, dumping) && standby != null) {
-          standby.told(session, dumping);
+        if (!publisher.onSessionReported(session, dumping) && standby != null) {
+          standby.onSessionReported(session, dumping);
         }
       }
     }
 
     @Override
-    public void deleted(HttpKey key, @Nullable Mirrored last) {
+    public void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {
       synchronized (lock) {
-        reports.deleted(key, last);
+        publisher.onSessionDeleted(key, last);
         if (standby != null && last != null) {
-          standby.deleted(last.session());
+          standby.onSessionDeleted(last.session());
         }
       }
     }
 
     @Override
-    public void dumped(Dump dump, List<Mirrored> absent) {
+    public void onDumpComplete(Dump dump, List<Mirrored> absent) {
       catchUp();
       synchronized (lock) {
-        reports.absent(absent);
+        publisher.onSessionsMissing(absent);
       }
     }
   }

@@ -50,17 +50,17 @@ final class PoundState {
    * Returns a map from each listener, service and backend to whether it is disabled, in output
    * order.
    */
-  static Map<Part, Boolean> read(InputStream from, long mostBytes) throws IOException {
+  static Map<Part, Boolean> read(InputStream from, long maxBytes) throws IOException {
     Map<Part, Boolean> parts = new LinkedHashMap<>();
     InputStream in = new BufferedInputStream(from);
-    long taken = 0;
+    long bytesRead = 0;
     int listener = -1;
     int service = -1;
-    boolean whole = false;
-    for (String line = line(in); line != null; line = line(in)) {
-      taken += line.length();
-      if (taken > mostBytes) {
-        throw new IOException("the poundctl output is longer than " + mostBytes + " bytes");
+    boolean complete = false;
+    for (String line = readLine(in); line != null; line = readLine(in)) {
+      bytesRead += line.length();
+      if (bytesRead > maxBytes) {
+        throw new IOException("the poundctl output is longer than " + maxBytes + " bytes");
       }
       Matcher at = LISTENER.matcher(line);
       if (at.matches()) {
@@ -76,15 +76,15 @@ final class PoundState {
         int backend = Integer.parseInt(at.group(1));
         parts.put(new Part(listener, service, backend), at.group(2).equals("DISABLED"));
       }
-      whole = line.equals("</pound>");
+      complete = line.equals("</pound>");
     }
-    if (!whole) {
+    if (!complete) {
       throw new IOException("the poundctl output is not a complete list of services");
     }
     return parts;
   }
 
-  private static @Nullable String line(InputStream in) throws IOException {
+  private static @Nullable String readLine(InputStream in) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     for (int b = in.read(); b >= 0; b = in.read()) {
       if (b == '\n') {

@@ -112,7 +112,7 @@ public final class PoundTime {
    * @param errorAtStartMs the value of {@link #errorMs} before the write, so that a clock step
    *     during the write is detected
    */
-  public synchronized void rewritten(long errorAtStartMs) {
+  public synchronized void markRewritten(long errorAtStartMs) {
     lowestErrorMs = errorAtStartMs;
   }
 

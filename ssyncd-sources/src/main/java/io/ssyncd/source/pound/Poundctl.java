@@ -30,21 +30,21 @@ public final class Poundctl {
   public static final int MAX_KEY_BYTES = 127;
 
   /** An upper bound on the output for one session. Escaping can double the length of the key. */
-  private static final long SESSION_BYTES = 512;
+  private static final long MAX_BYTES_PER_SESSION = 512;
 
-  private static final long OTHER_BYTES = 1 << 20;
-  private static final int MAX_COMPLAINT_BYTES = 500;
+  private static final long MAX_OVERHEAD_BYTES = 1 << 20;
+  private static final int MAX_STDERR_BYTES = 500;
 
   /**
    * The exit code of a process that was killed by SIGPIPE, which happens when ssyncd stops reading
    * its output.
    */
-  private static final int SIGPIPE = 128 + 13;
+  private static final int SIGPIPE_EXIT_CODE = 128 + 13;
 
-  private static final Duration LAST_STEP = Duration.ofSeconds(2);
+  private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
 
   private final PoundctlTool tool;
-  private final long mostBytes;
+  private final long maxOutputBytes;
 
   /**
    * Creates a client for one Pound instance.
@@ -53,7 +53,7 @@ public final class Poundctl {
    */
   public Poundctl(PoundctlTool tool, int maxSessions) {
     this.tool = tool;
-    this.mostBytes = OTHER_BYTES + maxSessions * SESSION_BYTES;
+    this.maxOutputBytes = MAX_OVERHEAD_BYTES + maxSessions * MAX_BYTES_PER_SESSION;
   }
 
   /** Receives the sessions that poundctl lists. */
@@ -74,7 +74,7 @@ public final class Poundctl {
     run(
         List.of("-X"),
         from -> {
-          PoundctlOutput.read(from, mostBytes, to);
+          PoundctlSessionParser.read(from, maxOutputBytes, to);
           return true;
         });
   }
@@ -83,8 +83,8 @@ public final class Poundctl {
    * Returns whether each of Pound's listeners, services and backends is disabled. Throws in the
    * same cases as {@link #list}.
    */
-  Map<PoundState.Part, Boolean> state() throws IOException, InterruptedException {
-    return run(List.of("-X", "-C"), from -> PoundState.read(from, mostBytes));
+  Map<PoundState.Part, Boolean> readDisabledState() throws IOException, InterruptedException {
+    return run(List.of("-X", "-C"), from -> PoundState.read(from, maxOutputBytes));
   }
 
   /** Runs a poundctl command and discards its output. Throws in the same cases as {@link #list}. */
@@ -93,11 +93,11 @@ public final class Poundctl {
   }
 
   /** Parses the output of poundctl. Called on a separate reader thread. */
-  private interface Reader<T> {
+  private interface OutputParser<T> {
     T read(InputStream from) throws IOException;
   }
 
-  private <T> T run(List<String> command, Reader<T> output)
+  private <T> T run(List<String> command, OutputParser<T> output)
       throws IOException, InterruptedException {
     String objection = ProgramFile.objection(tool.program()).orElse(null);
     if (objection != null) {
@@ -120,12 +120,13 @@ public final class Poundctl {
     }
   }
 
-  private <T> T read(Process process, Reader<T> output) throws IOException, InterruptedException {
+  private <T> T read(Process process, OutputParser<T> output)
+      throws IOException, InterruptedException {
     FutureTask<T> reading = new FutureTask<>(() -> output.read(process.getInputStream()));
     Threads.startDaemon("poundctl", reading);
     try {
       T result = reading.get(tool.timeout().toMillis(), TimeUnit.MILLISECONDS);
-      check(process);
+      checkExitCode(process);
       return result;
     } catch (TimeoutException e) {
       throw new IOException(
@@ -133,32 +134,32 @@ public final class Poundctl {
     } catch (ExecutionException e) {
       // Prefer the exit code and error message of poundctl over the parse error that its missing
       // output caused.
-      if (process.waitFor(LAST_STEP.toMillis(), TimeUnit.MILLISECONDS)
-          && process.exitValue() != SIGPIPE) {
-        check(process);
+      if (process.waitFor(EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+          && process.exitValue() != SIGPIPE_EXIT_CODE) {
+        checkExitCode(process);
       }
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new IOException(tool.program() + ": " + cause.getMessage(), cause);
     }
   }
 
-  private void check(Process process) throws IOException, InterruptedException {
-    if (!process.waitFor(LAST_STEP.toMillis(), TimeUnit.MILLISECONDS)) {
+  private void checkExitCode(Process process) throws IOException, InterruptedException {
+    if (!process.waitFor(EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
       throw new IOException(tool.program() + " closed its output but did not exit");
     }
     if (process.exitValue() != 0) {
-      String complaint = complaint(process);
+      String stderr = readStderr(process);
       throw new IOException(
           tool.program()
               + " exited with code "
               + process.exitValue()
-              + (complaint.isEmpty() ? "" : ": " + complaint));
+              + (stderr.isEmpty() ? "" : ": " + stderr));
     }
   }
 
-  private static String complaint(Process process) throws IOException {
-    try (InputStream said = process.getErrorStream()) {
-      byte[] bytes = said.readNBytes(Math.min(MAX_COMPLAINT_BYTES, said.available()));
+  private static String readStderr(Process process) throws IOException {
+    try (InputStream errorStream = process.getErrorStream()) {
+      byte[] bytes = errorStream.readNBytes(Math.min(MAX_STDERR_BYTES, errorStream.available()));
       return new String(bytes, StandardCharsets.ISO_8859_1).strip().replaceAll("\\p{Cntrl}+", " ");
     }
   }

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ProcessBinding {
   private @Nullable PeerProcess bound;
-  private @Nullable PeerProcess announced;
+  private @Nullable PeerProcess reportedAsReplacement;
 
   /**
    * Selects the Pound process when ingest starts.
@@ -16,11 +16,11 @@ final class ProcessBinding {
    * @param connected the currently connected process, or null
    * @param written the process to which sessions were last written, or null
    */
-  void begin(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
+  void bind(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
     // Accept a restarted Pound that was already reported but could not be written to, so that the
     // restart is not reported twice.
-    boolean announcedBefore = connected != null && connected.equals(announced);
-    bound = written == null || announcedBefore ? connected : written;
+    boolean alreadyReported = connected != null && connected.equals(reportedAsReplacement);
+    bound = written == null || alreadyReported ? connected : written;
   }
 
   /**
@@ -31,7 +31,7 @@ final class ProcessBinding {
     if (process.equals(bound)) {
       return true;
     }
-    announced = process;
+    reportedAsReplacement = process;
     return false;
   }
 }

@@ -15,16 +15,16 @@ final class ReadBackSchedule {
    * Pound dumps this many sessions in well under one second, which is the longest acceptable delay
    * for a failover.
    */
-  private static final int MAX_ROUTINELY_DUMPED = 20_000;
+  private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
    * A dump is due once a quarter of Pound's sessions have been written, because those writes took
    * Pound far longer than the dump will.
    */
-  private static final int HELD_PER_SENT = 4;
+  private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
   /** A dump of this many sessions is cheap enough to follow every write. */
-  private static final int MAX_ALWAYS_DUMPED = 1_000;
+  private static final int SMALL_FARM_SESSIONS = 1_000;
 
   /**
    * The minimum time between dumps of a larger farm. More frequent dumps of a fast-growing farm
@@ -45,7 +45,7 @@ final class ReadBackSchedule {
   private boolean lostSessions;
 
   /** Records that Pound reported the deletion of an expired session. */
-  synchronized void expired(long nowNanos) {
+  synchronized void onSessionExpired(long nowNanos) {
     sweepNanos = nowNanos;
   }
 
@@ -53,11 +53,11 @@ final class ReadBackSchedule {
    * Records that Pound deleted an unexpired session, for example after a backend failure. Pound may
    * have deleted more sessions during a write without reporting them.
    */
-  synchronized void deletedEarly() {
+  synchronized void onSessionDeletedEarly() {
     lostSessions = true;
   }
 
-  synchronized void dumpRequested(long nowNanos) {
+  synchronized void onDumpRequested(long nowNanos) {
     dumpNanos = nowNanos;
     lostSessions = false;
   }
@@ -74,10 +74,10 @@ final class ReadBackSchedule {
             && nowNanos - sweepNanos >= EARLIEST_NEXT_SWEEP.toNanos()
             && nowNanos - sweepNanos < LATEST_NEXT_SWEEP.toNanos();
     boolean cheap =
-        reported + sent <= MAX_ROUTINELY_DUMPED
-            && (long) sent * HELD_PER_SENT + MAX_ALWAYS_DUMPED >= reported;
+        reported + sent <= MAX_SESSIONS_FOR_READ_BACK
+            && (long) sent * MAX_TOTAL_TO_SENT_RATIO + SMALL_FARM_SESSIONS >= reported;
     boolean tooSoon =
-        reported > MAX_ALWAYS_DUMPED
+        reported > SMALL_FARM_SESSIONS
             && dumpNanos != null
             && nowNanos - dumpNanos < MIN_SPACING.toNanos();
     return lostSessions || (cheap && !tooSoon && !sweepExpected);

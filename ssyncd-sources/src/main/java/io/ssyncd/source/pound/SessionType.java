@@ -32,7 +32,7 @@ public enum SessionType {
   }
 
   /** Parses a session type from pound.cfg. Returns empty if Pound does not know the type. */
-  static Optional<SessionType> named(String word) {
+  static Optional<SessionType> parse(String word) {
     for (SessionType type : values()) {
       if (type != NONE && type.name().equals(word.toUpperCase(Locale.ROOT))) {
         return Optional.of(type);

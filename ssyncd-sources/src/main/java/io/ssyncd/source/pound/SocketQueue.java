@@ -73,19 +73,19 @@ final class SocketQueue {
    *
    * @return empty if the kernel does not support the query
    */
-  OptionalInt unsent() {
-    return ask(TIOCOUTQ);
+  OptionalInt sendQueueBytes() {
+    return queryIoctl(TIOCOUTQ);
   }
 
   /**
    * Returns the number of bytes waiting to be read, or empty if the kernel does not support the
    * query.
    */
-  OptionalInt unread() {
-    return ask(FIONREAD);
+  OptionalInt receiveQueueBytes() {
+    return queryIoctl(FIONREAD);
   }
 
-  private OptionalInt ask(long request) {
+  private OptionalInt queryIoctl(long request) {
     return LIBC.ioctl(fd, request, value) < 0
         ? OptionalInt.empty()
         : OptionalInt.of(value.getValue());

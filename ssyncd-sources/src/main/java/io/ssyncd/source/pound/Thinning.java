@@ -50,7 +50,7 @@ public record Thinning(Duration least, int fraction, Duration unknownTtl) {
     if (ttlMs <= 0) {
       return Math.max(least.toMillis(), unknownTtl.toMillis());
     }
-    long most = Math.max(POUND_TICK_MS, ttlMs / 2);
-    return Math.min(most, Math.max(least.toMillis(), ttlMs / fraction));
+    long maxIntervalMs = Math.max(POUND_TICK_MS, ttlMs / 2);
+    return Math.min(maxIntervalMs, Math.max(least.toMillis(), ttlMs / fraction));
   }
 }

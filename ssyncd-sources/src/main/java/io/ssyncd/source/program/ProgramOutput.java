@@ -11,15 +11,15 @@ import java.util.List;
  */
 final class ProgramOutput {
   /** The maximum amount of output that is kept. */
-  static final int MOST_BYTES = 4096;
+  static final int MAX_BYTES = 4096;
 
-  private final byte[] kept = new byte[MOST_BYTES];
+  private final byte[] kept = new byte[MAX_BYTES];
   private final byte[] buffer = new byte[8192];
   private int length;
-  private long beyond;
+  private long omittedBytes;
 
   /** Reads all available bytes without blocking, and returns whether there were any. */
-  boolean take(InputStream from) throws IOException {
+  boolean drainAvailable(InputStream from) throws IOException {
     boolean any = false;
     for (int ready = from.available(); ready > 0; ready = from.available()) {
       int read = from.read(buffer, 0, Math.min(ready, buffer.length));
@@ -30,7 +30,7 @@ final class ProgramOutput {
       int fits = Math.min(read, kept.length - length);
       System.arraycopy(buffer, 0, kept, length, fits);
       length += fits;
-      beyond += read - fits;
+      omittedBytes += read - fits;
     }
     return any;
   }
@@ -46,8 +46,8 @@ final class ProgramOutput {
             .map(line -> line.replaceAll("\\p{Cntrl}", "?"))
             .filter(line -> !line.isBlank())
             .collect(java.util.stream.Collectors.toCollection(java.util.ArrayList::new));
-    if (beyond > 0) {
-      lines.add("(" + beyond + " more bytes of output omitted)");
+    if (omittedBytes > 0) {
+      lines.add("(" + omittedBytes + " more bytes of output omitted)");
     }
     return lines;
   }

@@ -77,7 +77,7 @@ public final class ProgramRun {
       return end(Result.NOT_STARTED, String.valueOf(e.getMessage()));
     }
     try (InputStream from = child.process().getInputStream()) {
-      return follow(child, from);
+      return awaitExit(child, from);
     } catch (IOException e) {
       kill(child);
       return end(Result.FAILED, "cannot read the program's output: " + e);
@@ -101,14 +101,14 @@ public final class ProgramRun {
         .start();
   }
 
-  private End follow(ChildProcess child, InputStream from)
+  private End awaitExit(ChildProcess child, InputStream from)
       throws IOException, InterruptedException {
     long until = System.nanoTime() + timeout.toNanos();
-    boolean prints = false;
-    while (!child.awaitExit(Duration.ofMillis(prints ? 1 : POLL_MS))) {
+    boolean producedOutput = false;
+    while (!child.awaitExit(Duration.ofMillis(producedOutput ? 1 : POLL_MS))) {
       // Poll faster while there is output. A pipe holds only 64 KiB, so a verbose program would
       // otherwise block.
-      prints = output.take(from);
+      producedOutput = output.drainAvailable(from);
       if (System.nanoTime() - until >= 0) {
         kill(child);
         return end(
@@ -118,13 +118,13 @@ public final class ProgramRun {
                 + " ms and was killed with its child processes");
       }
     }
-    boolean unused = output.take(from);
+    boolean unused = output.drainAvailable(from);
     int exit = child.process().exitValue();
-    return exit == 0 ? end(Result.OK, "") : end(Result.FAILED, exitText(exit));
+    return exit == 0 ? end(Result.OK, "") : end(Result.FAILED, describeExitCode(exit));
   }
 
   /** Describes an exit code. Like a shell, the JVM reports death by signal N as code 128 + N. */
-  private static String exitText(int exit) {
+  private static String describeExitCode(int exit) {
     return exit > 128 && exit < 160
         ? "the program was killed by signal " + (exit - 128)
         : "the program exited with code " + exit;

@@ -19,7 +19,7 @@ public record Conntrack(boolean wanted, Optional<Path> program) {
   /** Disables the use of conntrack. */
   public static final Conntrack OFF = new Conntrack(false, Optional.empty());
 
-  private static final List<Path> PLACES =
+  private static final List<Path> DEFAULT_PATHS =
       List.of(Path.of("/usr/sbin/conntrack"), Path.of("/sbin/conntrack"));
 
   /** Returns settings that require the conntrack program at the given path. */
@@ -28,10 +28,10 @@ public record Conntrack(boolean wanted, Optional<Path> program) {
   }
 
   /** Returns the path of the program to run, or empty if conntrack is disabled or not installed. */
-  Optional<Path> tool() {
+  Optional<Path> findProgram() {
     if (!wanted || program.isPresent()) {
       return program.filter(path -> wanted);
     }
-    return PLACES.stream().filter(Files::isExecutable).findFirst();
+    return DEFAULT_PATHS.stream().filter(Files::isExecutable).findFirst();
   }
 }

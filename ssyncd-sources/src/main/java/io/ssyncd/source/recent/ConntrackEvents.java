@@ -44,16 +44,16 @@ final class ConntrackEvents {
   private static final Duration MAX_BACKOFF = Duration.ofMinutes(1);
 
   /** The restart backoff is reset after conntrack has run for this long. */
-  private static final long GOOD_RUN_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long BACKOFF_RESET_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /**
    * Output within this time after the start may be an error message. Later output shows that
    * conntrack works.
    */
-  private static final long WELL_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final long STARTUP_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private static final long TO_END_MS = 1_000;
-  private static final int LAST_WORDS = 200;
+  private static final long EXIT_TIMEOUT_MS = 1_000;
+  private static final int MAX_ERROR_CHARS = 200;
   private static final String CODE = WarningCatalogue.CONNTRACK_FAILED.code();
   private static final Logger log = LoggerFactory.getLogger(ConntrackEvents.class);
 
@@ -63,10 +63,10 @@ final class ConntrackEvents {
   private final AtomicLong restarts = new AtomicLong();
 
   /** Whether conntrack has ever printed output without exiting right afterwards. */
-  private volatile boolean heard;
+  private volatile boolean receivedEvent;
 
-  private boolean absenceTold;
-  private @Nullable Run current;
+  private boolean absenceLogged;
+  private @Nullable Supervisor current;
 
   ConntrackEvents(Conntrack config, SourceHealth health) {
     this.config = config;
@@ -80,13 +80,13 @@ final class ConntrackEvents {
    */
   synchronized void start(Runnable onHint) {
     stop();
-    Optional<Path> tool = config.tool();
+    Optional<Path> tool = config.findProgram();
     if (tool.isPresent()) {
-      Run run = new Run(tool.get(), onHint);
+      Supervisor run = new Supervisor(tool.get(), onHint);
       current = run;
       Threads.startDaemon("conntrack-events", run);
-    } else if (config.wanted() && !absenceTold) {
-      absenceTold = true;
+    } else if (config.wanted() && !absenceLogged) {
+      absenceLogged = true;
       log.info(
           "The conntrack program is not installed, so new clients are detected only by the periodic"
               + " scan of the xt_recent tables.");
@@ -95,7 +95,7 @@ final class ConntrackEvents {
 
   /** Stops reading events and sends SIGTERM to conntrack. */
   synchronized void stop() {
-    Run run = current;
+    Supervisor run = current;
     current = null;
     if (run != null) {
       run.stop();
@@ -103,18 +103,21 @@ final class ConntrackEvents {
   }
 
   /** Returns whether the conntrack process is alive. */
-  synchronized boolean running() {
-    Run run = current;
-    return run != null && run.alive();
+  synchronized boolean isRunning() {
+    Supervisor run = current;
+    return run != null && run.isAlive();
   }
 
   /**
    * Returns whether conntrack is running, is past its startup period, and has never reported a
    * flow.
    */
-  synchronized boolean silent() {
-    Run run = current;
-    return run != null && !heard && run.alive() && System.nanoTime() - run.began > WELL_NANOS;
+  synchronized boolean isRunningWithoutEvents() {
+    Supervisor run = current;
+    return run != null
+        && !receivedEvent
+        && run.isAlive()
+        && System.nanoTime() - run.began > STARTUP_PERIOD_NANOS;
   }
 
   /** Returns the number of reads that yielded conntrack output since the daemon started. */
@@ -128,40 +131,41 @@ final class ConntrackEvents {
   }
 
   /** Runs conntrack, and restarts it after each exit until stopped. */
-  private final class Run implements Runnable {
+  private final class Supervisor implements Runnable {
     private final Path tool;
     private final Runnable onHint;
     private final Semaphore stopped = new Semaphore(0);
-    private @Nullable Tool current;
-    private boolean over;
+    private @Nullable ConntrackProcess current;
+    private boolean stopRequested;
     private String failure = "";
     private volatile long began = System.nanoTime();
 
-    Run(Path tool, Runnable onHint) {
+    Supervisor(Path tool, Runnable onHint) {
       this.tool = tool;
       this.onHint = onHint;
     }
 
-    synchronized boolean alive() {
-      Tool now = current;
+    synchronized boolean isAlive() {
+      ConntrackProcess now = current;
       return now != null && now.process().isAlive();
     }
 
     synchronized void stop() {
-      over = true;
+      stopRequested = true;
       stopped.release();
-      Tool now = current;
+      ConntrackProcess now = current;
       if (now != null) {
         now.process().destroy();
         // Kill the process from a timer if it ignores SIGTERM. The reader thread cannot, because it
         // is blocked on the output.
-        CompletableFuture.delayedExecutor(TO_END_MS, TimeUnit.MILLISECONDS).execute(now::kill);
+        CompletableFuture.delayedExecutor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+            .execute(now::kill);
       }
     }
 
-    private synchronized boolean begin(Tool started) {
+    private synchronized boolean registerProcess(ConntrackProcess started) {
       current = started;
-      return !over;
+      return !stopRequested;
     }
 
     @Override
@@ -169,18 +173,18 @@ final class ConntrackEvents {
       Backoff backoff = new Backoff(INITIAL_BACKOFF, MAX_BACKOFF);
       try {
         while (true) {
-          boolean before = heard;
+          boolean before = receivedEvent;
           began = System.nanoTime();
-          String end = once(began);
+          String end = runOnce(began);
           // If conntrack exited right after starting, its output was an error message rather than
           // an event.
-          heard &= before || System.nanoTime() - began > WELL_NANOS;
-          if (isOver()) {
+          receivedEvent &= before || System.nanoTime() - began > STARTUP_PERIOD_NANOS;
+          if (isStopRequested()) {
             return;
           }
           restarts.incrementAndGet();
-          failed(end);
-          if (System.nanoTime() - began >= GOOD_RUN_NANOS) {
+          reportFailure(end);
+          if (System.nanoTime() - began >= BACKOFF_RESET_NANOS) {
             backoff.reset();
           }
           if (stopped.tryAcquire(backoff.next().toMillis(), TimeUnit.MILLISECONDS)) {
@@ -194,37 +198,37 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean isOver() {
-      return over;
+    private synchronized boolean isStopRequested() {
+      return stopRequested;
     }
 
     /** Runs conntrack until it exits, and returns a description of why it exited. */
-    private String once(long began) throws InterruptedException {
+    private String runOnce(long began) throws InterruptedException {
       String objection = ProgramFile.objection(tool).orElse(null);
       if (objection != null) {
         return objection;
       }
-      Tool started;
+      ConntrackProcess started;
       try {
-        started = Tool.start(tool);
+        started = ConntrackProcess.start(tool);
       } catch (IOException e) {
         return String.valueOf(e.getMessage());
       }
       try {
-        String words = begin(started) ? hear(started.process(), began) : "";
-        return words.isEmpty() ? silence(started.process()) : words;
+        String errorText = registerProcess(started) ? readEvents(started.process(), began) : "";
+        return errorText.isEmpty() ? describeSilentExit(started.process()) : errorText;
       } finally {
-        started.end();
+        started.terminate();
       }
     }
 
-    private static String silence(Process from) throws InterruptedException {
-      return from.waitFor(TO_END_MS, TimeUnit.MILLISECONDS)
+    private static String describeSilentExit(Process from) throws InterruptedException {
+      return from.waitFor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)
           ? "the program exited with code " + from.exitValue() + " and printed nothing"
           : "the program closed its output";
     }
 
-    private String hear(Process from, long began) throws InterruptedException {
+    private String readEvents(Process from, long began) throws InterruptedException {
       byte[] bytes = new byte[READ_BYTES];
       int last = 0;
       try (InputStream output = from.getInputStream()) {
@@ -232,8 +236,8 @@ final class ConntrackEvents {
         while ((count = output.read(bytes)) > 0) {
           last = count;
           hints.incrementAndGet();
-          heard = true;
-          if (System.nanoTime() - began > WELL_NANOS) {
+          receivedEvent = true;
+          if (System.nanoTime() - began > STARTUP_PERIOD_NANOS) {
             health.clear(CODE);
           }
           onHint.run();
@@ -245,10 +249,10 @@ final class ConntrackEvents {
       } catch (IOException e) {
         return e.toString();
       }
-      return lastWords(bytes, last);
+      return lastOutputLine(bytes, last);
     }
 
-    private void failed(String end) {
+    private void reportFailure(String end) {
       String text =
           tool
               + " is not running, so new clients are detected only by the periodic scan of the"
@@ -265,10 +269,10 @@ final class ConntrackEvents {
   }
 
   /** One conntrack process and its descendants. */
-  private record Tool(ChildProcess child) {
-    static Tool start(Path program) throws IOException {
-      Tool started =
-          new Tool(
+  private record ConntrackProcess(ChildProcess child) {
+    static ConntrackProcess start(Path program) throws IOException {
+      ConntrackProcess started =
+          new ConntrackProcess(
               new ProcessLauncher(List.of(program.toString(), "-E", "-e", "NEW"))
                   .mergeErrorsIntoOutput()
                   .trackDescendants()
@@ -276,7 +280,7 @@ final class ConntrackEvents {
       // If a wrapper script exits, its child could keep the pipe open and block the reader thread,
       // so kill the orphans.
       CompletableFuture<Void> unused =
-          started.process().onExit().thenAcceptAsync(ended -> started.tidyUp());
+          started.process().onExit().thenAcceptAsync(ended -> started.killOrphans());
       started.process().getOutputStream().close();
       return started;
     }
@@ -285,26 +289,26 @@ final class ConntrackEvents {
       return child.process();
     }
 
-    void end() throws InterruptedException {
+    void terminate() throws InterruptedException {
       process().destroy();
-      if (!process().waitFor(TO_END_MS, TimeUnit.MILLISECONDS)) {
+      if (!process().waitFor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
         kill();
       }
     }
 
     void kill() {
-      say(child.kill());
+      warnIfSurvivors(child.kill());
     }
 
     /**
      * Kills the remaining descendants but leaves the pipe open, because the final error message may
      * still be unread.
      */
-    void tidyUp() {
-      say(child.killOrphans());
+    void killOrphans() {
+      warnIfSurvivors(child.killOrphans());
     }
 
-    private static void say(boolean allGone) {
+    private static void warnIfSurvivors(boolean allGone) {
       if (!allGone) {
         log.warn(
             "The conntrack program was killed, but one of its child processes is still running.");
@@ -316,9 +320,9 @@ final class ConntrackEvents {
    * Returns the end of the last output line, with non-printable characters replaced so that it is
    * safe for a terminal.
    */
-  private static String lastWords(byte[] bytes, int count) {
+  private static String lastOutputLine(byte[] bytes, int count) {
     String text = new String(bytes, 0, count, StandardCharsets.US_ASCII).strip();
     String line = text.substring(text.lastIndexOf('\n') + 1);
-    return line.substring(Math.max(0, line.length() - LAST_WORDS)).replaceAll("[^ -~]", "?");
+    return line.substring(Math.max(0, line.length() - MAX_ERROR_CHARS)).replaceAll("[^ -~]", "?");
   }
 }

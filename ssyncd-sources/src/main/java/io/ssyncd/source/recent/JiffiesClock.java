@@ -27,19 +27,19 @@ public final class JiffiesClock {
   static final int READINGS = 50;
 
   /** If the jiffies counter lags by more than one tick plus this time, a clock may have jumped. */
-  private static final long LATE_NANOS = 50_000_000;
+  private static final long MAX_LAG_NANOS = 50_000_000;
 
   /**
    * The clock is recalibrated when all readings have lagged for this long. A virtual machine on a
    * busy host can lag for seconds without a clock jump.
    */
-  private static final Duration LATE_FOR = Duration.ofMinutes(1);
+  private static final Duration MAX_LAG_DURATION = Duration.ofMinutes(1);
 
   /**
    * A counter that does not advance for this long is not live; it may be a static copy of the file.
    * A real counter was seen to stall for 20 ms in a virtual machine on a busy host.
    */
-  private static final long STILL_NANOS = 500_000_000;
+  private static final long STALL_TIMEOUT_NANOS = 500_000_000;
 
   private static final int CONFIRM_READINGS = 3;
 
@@ -56,9 +56,9 @@ public final class JiffiesClock {
 
   private final List<JiffiesReader> readers;
   private final JiffiesWidth width;
-  private final Duration lateFor;
+  private final Duration maxLagDuration;
   private @Nullable Calibration calibration;
-  private String told = "";
+  private String lastLogged = "";
 
   /**
    * The error of the last calibration, or negative before the first. It is volatile so that status
@@ -74,8 +74,10 @@ public final class JiffiesClock {
    */
   public static JiffiesClock of(RecentConfig config, TableFiles files, JiffiesWidth width) {
     List<JiffiesReader> readers = new ArrayList<>();
-    readers.add(new TimerList(config.timerList()));
-    config.scratchTable().ifPresent(t -> readers.add(new ScratchTable(files, t, width)));
+    readers.add(new TimerListJiffiesReader(config.timerList()));
+    config
+        .scratchTable()
+        .ifPresent(t -> readers.add(new ScratchTableJiffiesReader(files, t, width)));
     return new JiffiesClock(readers, width);
   }
 
@@ -86,17 +88,17 @@ public final class JiffiesClock {
    * @param width the bit width of the kernel's counter
    */
   JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width) {
-    this(readers, width, LATE_FOR);
+    this(readers, width, MAX_LAG_DURATION);
   }
 
   /**
    * Creates an uncalibrated clock that recalibrates when its readings have lagged for {@code
    * lateFor}.
    */
-  JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width, Duration lateFor) {
+  JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width, Duration maxLagDuration) {
     this.readers = List.copyOf(readers);
     this.width = width;
-    this.lateFor = lateFor;
+    this.maxLagDuration = maxLagDuration;
   }
 
   /** Returns the bit width of the kernel's jiffies counter. */
@@ -112,7 +114,7 @@ public final class JiffiesClock {
    */
   public synchronized JiffiesMoment moment() throws IOException, InterruptedException {
     Calibration current = calibration;
-    if (current == null || !current.confirm()) {
+    if (current == null || !current.isStillValid()) {
       calibration = null;
       current = calibrate();
       calibration = current;
@@ -138,11 +140,11 @@ public final class JiffiesClock {
     List<String> failures = new ArrayList<>();
     for (JiffiesReader reader : readers) {
       try {
-        Calibration made = calibrate(reader);
-        errorNanos = made.errorNanos;
+        Calibration result = calibrate(reader);
+        errorNanos = result.errorNanos;
         calibrations.incrementAndGet();
-        tell(made);
-        return made;
+        logCalibration(result);
+        return result;
       } catch (IOException e) {
         throwIfInterrupted(e);
         failures.add(reader.name() + ": " + e);
@@ -172,32 +174,32 @@ public final class JiffiesClock {
    * Logs a calibration only if the source or tick length changed, so that repeated clock jumps
    * cannot flood the log.
    */
-  private void tell(Calibration made) {
+  private void logCalibration(Calibration result) {
     String text =
         "Reading the kernel's jiffies counter from "
-            + made.reader.name()
+            + result.reader.name()
             + ". One tick is "
-            + made.tick
+            + result.tick
             + " ns";
-    if (!text.equals(told)) {
-      told = text;
+    if (!text.equals(lastLogged)) {
+      lastLogged = text;
       log.info(
           "{}, and the conversion of jiffies to system time is accurate to {} ns.",
           text,
-          made.errorNanos);
+          result.errorNanos);
     }
   }
 
   private Calibration calibrate(JiffiesReader reader) throws IOException, InterruptedException {
     JiffiesReader.Reading first = reader.read();
-    OptionalLong sinceBoot = TickLength.sinceBoot(first, width);
+    OptionalLong sinceBoot = TickLength.estimateFromUptime(first, width);
     long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTick(reader, first);
-    Calibration made = new Calibration(reader, tick, first);
+    Calibration result = new Calibration(reader, tick, first);
     // Spread the readings over two ticks, so that some fall just after the start of a tick.
     long pause = Math.max(0, 2 * tick / READINGS - 200_000);
     JiffiesReader.Reading last = first;
     long lastAsked = first.nanos();
-    long beginOfFirstHalf = made.baseNanos;
+    long beginOfFirstHalf = result.baseNanos;
     long beginOfSecondHalf = Long.MAX_VALUE;
     for (int i = 0; i < READINGS; i++) {
       LockSupport.parkNanos(pause);
@@ -206,15 +208,15 @@ public final class JiffiesClock {
       }
       long asked = System.nanoTime();
       JiffiesReader.Reading next = reader.read();
-      made.include(next);
+      result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf = Math.min(beginOfFirstHalf, made.begin(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.impliedBaseNanos(next));
       } else {
-        beginOfSecondHalf = Math.min(beginOfSecondHalf, made.begin(next));
+        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.impliedBaseNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A jiffy started between the previous reading and this one, which bounds the error.
-        made.errorNanos = Math.min(made.errorNanos, next.nanos() - lastAsked);
+        result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastAsked);
       }
       last = next;
       lastAsked = asked;
@@ -222,14 +224,14 @@ public final class JiffiesClock {
     awaitTick(reader, first);
     // In a virtual machine on a busy host, all readings can lag. The difference between the two
     // halves of the readings estimates that error.
-    made.errorNanos = Math.max(made.errorNanos, Math.abs(beginOfFirstHalf - beginOfSecondHalf));
-    return made;
+    result.errorNanos = Math.max(result.errorNanos, Math.abs(beginOfFirstHalf - beginOfSecondHalf));
+    return result;
   }
 
   private static void awaitTick(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
     while (reader.read().jiffies() == first.jiffies()) {
-      if (System.nanoTime() - first.nanos() > STILL_NANOS) {
+      if (System.nanoTime() - first.nanos() > STALL_TIMEOUT_NANOS) {
         throw new IOException("the jiffies counter does not advance from " + first.jiffies());
       }
       Thread.sleep(1);
@@ -238,8 +240,8 @@ public final class JiffiesClock {
 
   private long measureTick(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
-    Thread.sleep(TickLength.APART_NANOS / 1_000_000 + 10);
-    return TickLength.between(first, reader.read(), width);
+    Thread.sleep(TickLength.MIN_SAMPLE_GAP_NANOS / 1_000_000 + 10);
+    return TickLength.measureBetween(first, reader.read(), width);
   }
 
   /** The measured offset between the jiffies counter and {@link System#nanoTime()}. */
@@ -264,10 +266,10 @@ public final class JiffiesClock {
       this.inTimeNanos = observedNanos;
     }
 
-    void include(JiffiesReader.Reading reading) {
+    void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = begin(reading);
+      long begin = impliedBaseNanos(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -277,11 +279,11 @@ public final class JiffiesClock {
      * Returns the {@link System#nanoTime()} at which the base jiffy started, as estimated from one
      * reading. The true start is no later.
      */
-    private long begin(JiffiesReader.Reading reading) {
+    private long impliedBaseNanos(JiffiesReader.Reading reading) {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
-    boolean confirm() throws InterruptedException {
+    boolean isStillValid() throws InterruptedException {
       if (System.nanoTime() - observedNanos < CONFIRM_NANOS) {
         return true;
       }
@@ -289,16 +291,16 @@ public final class JiffiesClock {
         // Retry, because a reading also appears late if this thread was descheduled during it.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = begin(reading) - baseNanos;
-          include(reading);
-          if (late <= tick + LATE_NANOS) {
+          long late = impliedBaseNanos(reading) - baseNanos;
+          addReading(reading);
+          if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;
             return true;
           }
         }
         // Do not recalibrate immediately, because that would build the machine's temporary lag into
         // the offset.
-        return observedNanos - inTimeNanos < lateFor.toNanos();
+        return observedNanos - inTimeNanos < maxLagDuration.toNanos();
       } catch (IOException e) {
         throwIfInterrupted(e);
         log.warn(

@@ -17,35 +17,35 @@ import org.slf4j.LoggerFactory;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class JiffiesWatch implements AutoCloseable {
-  private static final long FIRST_MS = 250;
-  private static final long LATER_MS = 5_000;
+  private static final long INITIAL_INTERVAL_MS = 250;
+  private static final long STEADY_INTERVAL_MS = 5_000;
   private static final int FIRST_READINGS = 240;
 
   private static final Logger log = LoggerFactory.getLogger(JiffiesWatch.class);
 
   private final JiffiesClock clock;
-  private final RepeatedFailure bugs = new RepeatedFailure();
+  private final RepeatedFailure unexpectedErrors = new RepeatedFailure();
   private final CountDownLatch closed = new CountDownLatch(1);
 
   /** Starts a daemon thread that samples the given clock. */
   public JiffiesWatch(JiffiesClock clock) {
     this.clock = clock;
-    Threads.startDaemon("jiffies-watch", this::watch);
+    Threads.startDaemon("jiffies-watch", this::sampleUntilClosed);
   }
 
-  private void watch() {
+  private void sampleUntilClosed() {
     try {
       int readings = 0;
       do {
         try {
           JiffiesMoment unused = clock.moment();
           readings++;
-        } catch (IOException barred) {
+        } catch (IOException unreadable) {
           // Do not log here. Callers that need the clock get the same exception and report it.
           readings = FIRST_READINGS;
         } catch (RuntimeException e) {
           // Keep running, because no other thread refines the calibration.
-          long times = bugs.toSay(System.nanoTime());
+          long times = unexpectedErrors.toSay(System.nanoTime());
           if (times > 0) {
             log.error(
                 "Unexpected error while reading the kernel's jiffies counter ({} occurrences since"
@@ -55,7 +55,8 @@ public final class JiffiesWatch implements AutoCloseable {
           }
         }
       } while (!closed.await(
-          readings < FIRST_READINGS ? FIRST_MS : LATER_MS, TimeUnit.MILLISECONDS));
+          readings < FIRST_READINGS ? INITIAL_INTERVAL_MS : STEADY_INTERVAL_MS,
+          TimeUnit.MILLISECONDS));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -24,22 +24,22 @@ import org.jspecify.annotations.Nullable;
 public final class KernelTable {
   private final String name;
   private final ReentrantLock lock = new ReentrantLock();
-  final Map<RecentAddress, KnownRow> rows = new HashMap<>();
+  final Map<RecentAddress, CachedRecentRow> rows = new HashMap<>();
 
   /** The sequence number of the latest scan of this table. */
-  long readings;
+  long scanCount;
 
   /**
    * An open handle on the kernel table from which the cached rows were read, or null if there is
    * none.
    */
-  private TableFiles.@Nullable Sight sight;
+  private TableFiles.@Nullable Sight handle;
 
   /**
    * The fence of the leader term in which this member last wrote the table, or null if it never
    * wrote the table as leader.
    */
-  private WriteOrder.@Nullable Fence leaderTerm;
+  private WriteOrder.@Nullable Fence leaderFence;
 
   KernelTable(String name) {
     this.name = name;
@@ -66,11 +66,11 @@ public final class KernelTable {
    *     re-creation
    */
   public boolean isAnew(TableFiles files) throws IOException {
-    TableFiles.Sight last = sight;
+    TableFiles.Sight last = handle;
     if (last != null && last.isThere()) {
       return false;
     }
-    sight = files.sight(name);
+    handle = files.sight(name);
     if (last != null) {
       last.close();
     }
@@ -79,7 +79,7 @@ public final class KernelTable {
 
   /** Returns whether the kernel has destroyed the table that was last opened. */
   boolean isGone() {
-    TableFiles.Sight last = sight;
+    TableFiles.Sight last = handle;
     return last != null && !last.isThere();
   }
 
@@ -88,10 +88,10 @@ public final class KernelTable {
    *
    * @return the addresses of the rows that had already disappeared before the table did
    */
-  List<RecentAddress> lost() {
+  List<RecentAddress> forgetRows() {
     List<RecentAddress> before = new ArrayList<>();
-    for (KnownRow known : rows.values()) {
-      if (known.missed > 0) {
+    for (CachedRecentRow known : rows.values()) {
+      if (known.missedScans > 0) {
         before.add(known.row.address());
       }
     }
@@ -101,8 +101,8 @@ public final class KernelTable {
 
   /** Closes the handle that is used to detect re-creation of the kernel table. */
   public void letGo() throws IOException {
-    TableFiles.Sight last = sight;
-    sight = null;
+    TableFiles.Sight last = handle;
+    handle = null;
     if (last != null) {
       last.close();
     }
@@ -113,7 +113,7 @@ public final class KernelTable {
    * authoritative, and rows deleted from it are deleted from the replicated state.
    */
   public void truthFor(WriteOrder.Fence now) {
-    leaderTerm = now;
+    leaderFence = now;
   }
 
   /**
@@ -121,7 +121,7 @@ public final class KernelTable {
    * deletion to replicate.
    */
   public boolean isTruth() {
-    WriteOrder.Fence now = leaderTerm;
+    WriteOrder.Fence now = leaderFence;
     return now != null && now.holds() && !isGone();
   }
 
@@ -135,7 +135,7 @@ public final class KernelTable {
 
   /** Caches a row that a write found to be already up to date. */
   public void inPlace(RecentRow row) {
-    rows.putIfAbsent(row.address(), new KnownRow(row, null, 0));
+    rows.putIfAbsent(row.address(), new CachedRecentRow(row, null, 0));
   }
 
   /**
@@ -144,7 +144,7 @@ public final class KernelTable {
    * @param row the row as written, without hits that packets may have added since
    */
   public void written(RecentRow row, RecentEntry entry) {
-    rows.put(row.address(), new KnownRow(row, entry, row.lastSeen()));
+    rows.put(row.address(), new CachedRecentRow(row, entry, row.lastSeen()));
   }
 
   /**
@@ -154,8 +154,8 @@ public final class KernelTable {
    * @param row the row as written, without hits that packets may have added since
    */
   public void stamped(RecentRow row, RecentEntry entry) {
-    KnownRow known = new KnownRow(row, null, 0);
-    known.own(entry);
+    CachedRecentRow known = new CachedRecentRow(row, null, 0);
+    known.markWrittenWithCurrentTime(entry);
     rows.put(row.address(), known);
   }
 
@@ -168,8 +168,8 @@ public final class KernelTable {
    */
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
-    for (KnownRow known : rows.values()) {
-      RecentEntry entry = known.stampedEntry(width);
+    for (CachedRecentRow known : rows.values()) {
+      RecentEntry entry = known.entryWithWriteTimestamp(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }
@@ -179,9 +179,9 @@ public final class KernelTable {
 
   /** Associates an already written row with a newer replicated version of its entry. */
   public void standsFor(RecentEntry entry) {
-    KnownRow known = rows.get(RecentAddress.of(entry.key().address()));
+    CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
     if (known != null) {
-      known.standsFor(entry);
+      known.updateWrittenEntry(entry);
     }
   }
 
@@ -190,9 +190,9 @@ public final class KernelTable {
    * or the row is gone.
    */
   public void settled(RecentAddress address) {
-    KnownRow known = rows.get(address);
+    CachedRecentRow known = rows.get(address);
     if (known != null) {
-      known.settle();
+      known.clearWriteTimestampFlag();
     }
   }
 
@@ -208,7 +208,7 @@ public final class KernelTable {
 
   /** Returns the cached row for an address, or null. */
   public @Nullable RecentRow known(RecentAddress address) {
-    KnownRow known = rows.get(address);
+    CachedRecentRow known = rows.get(address);
     return known == null ? null : known.row;
   }
 
@@ -222,13 +222,13 @@ public final class KernelTable {
    * write.
    */
   public boolean isOwn(RecentRow row, JiffiesWidth width) {
-    KnownRow known = rows.get(row.address());
-    return known != null && known.isOwn(row, width);
+    CachedRecentRow known = rows.get(row.address());
+    return known != null && known.isUnusedSinceWrite(row, width);
   }
 
   /** Returns whether this daemon process wrote the row, and no packet has changed the row since. */
   public boolean isUntouched(RecentRow row, JiffiesWidth width) {
-    KnownRow known = rows.get(row.address());
-    return known != null && known.isOwn(row, width) && known.row.equals(row);
+    CachedRecentRow known = rows.get(row.address());
+    return known != null && known.isUnusedSinceWrite(row, width) && known.row.equals(row);
   }
 }

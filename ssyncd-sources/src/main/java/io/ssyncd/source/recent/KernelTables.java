@@ -24,19 +24,19 @@ import org.slf4j.LoggerFactory;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class KernelTables {
-  private static final long TELLING_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Logger log = LoggerFactory.getLogger(KernelTables.class);
 
   private final RecentConfig config;
   private final TableFiles files;
   private final JiffiesClock clock;
   private final HostClock wall;
-  private final Globs selection;
+  private final RecentTableGlobs selection;
   private final Map<String, KernelTable> tables = new ConcurrentHashMap<>();
   private final Map<String, TablePolicy> policies = new ConcurrentHashMap<>();
   private final AtomicLong malformed = new AtomicLong();
-  private volatile Predicate<Scope> elsewhere = table -> false;
-  private final AtomicLong toldAt = new AtomicLong(System.nanoTime() - TELLING_NANOS);
+  private volatile Predicate<Scope> storedElsewhere = table -> false;
+  private final AtomicLong lastLoggedNanos = new AtomicLong(System.nanoTime() - LOG_INTERVAL_NANOS);
 
   /** Creates an instance for the xt_recent tables of the running kernel. */
   public KernelTables(RecentConfig config) {
@@ -66,7 +66,7 @@ public final class KernelTables {
     this.files = files;
     this.clock = clock;
     this.wall = wall;
-    this.selection = new Globs(config.tables());
+    this.selection = new RecentTableGlobs(config.tables());
   }
 
   /** Returns the xt_recent settings. */
@@ -109,7 +109,7 @@ public final class KernelTables {
 
   /** Returns whether the configuration selects the table for replication. */
   public boolean selects(String table) {
-    return selection.match(table) && !config.scratchTable().equals(java.util.Optional.of(table));
+    return selection.matches(table) && !config.scratchTable().equals(java.util.Optional.of(table));
   }
 
   /**
@@ -117,7 +117,7 @@ public final class KernelTables {
    * nftables maps.
    */
   public void takenInElsewhere(Predicate<Scope> what) {
-    elsewhere = what;
+    storedElsewhere = what;
   }
 
   /**
@@ -125,7 +125,7 @@ public final class KernelTables {
    * that the table need not exist.
    */
   public boolean isElsewhere(String table) {
-    return elsewhere.test(Scope.table(table));
+    return storedElsewhere.test(Scope.table(table));
   }
 
   /**
@@ -188,16 +188,16 @@ public final class KernelTables {
   /**
    * Reads a table row by row, and lets the caller do other work during a long read.
    *
-   * @param between called after each chunk, while the kernel's table lock is not held
+   * @param afterEachChunk called after each chunk, while the kernel's table lock is not held
    */
-  int read(String table, RowHandler handler, Runnable between) throws IOException {
-    Counting counting = new Counting(handler);
+  int read(String table, RowHandler handler, Runnable afterEachChunk) throws IOException {
+    MalformedRowCounter counting = new MalformedRowCounter(handler);
     RecentTableParser parser = new RecentTableParser(table, clock.width(), counting);
     files.read(
         table,
         (bytes, from, count) -> {
           parser.feed(bytes, from, count);
-          between.run();
+          afterEachChunk.run();
         });
     parser.end();
     malformed.addAndGet(counting.malformed);
@@ -227,16 +227,16 @@ public final class KernelTables {
    * Allows one log message per minute, because a malformed row stays in its table and is read many
    * times per second.
    */
-  boolean mayTell(long now) {
-    long last = toldAt.get();
-    return now - last >= TELLING_NANOS && toldAt.compareAndSet(last, now);
+  boolean tryAcquireLogPermit(long now) {
+    long last = lastLoggedNanos.get();
+    return now - last >= LOG_INTERVAL_NANOS && lastLoggedNanos.compareAndSet(last, now);
   }
 
-  private final class Counting implements RowHandler {
+  private final class MalformedRowCounter implements RowHandler {
     private final RowHandler handler;
     int malformed;
 
-    Counting(RowHandler handler) {
+    MalformedRowCounter(RowHandler handler) {
       this.handler = handler;
     }
 
@@ -247,7 +247,7 @@ public final class KernelTables {
 
     @Override
     public void malformed(MalformedRow row) {
-      if (malformed++ == 0 && mayTell(System.nanoTime())) {
+      if (malformed++ == 0 && tryAcquireLogPermit(System.nanoTime())) {
         log.warn("Skipping an xt_recent entry that cannot be parsed: {}", row);
       }
       handler.malformed(row);

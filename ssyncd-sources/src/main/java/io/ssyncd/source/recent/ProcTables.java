@@ -37,7 +37,7 @@ public final class ProcTables implements TableFiles {
    * The buffer from the previous read, kept for reuse. Tables are read many times per second,
    * mostly by one thread.
    */
-  private final AtomicReference<byte @Nullable []> spare = new AtomicReference<>();
+  private final AtomicReference<byte @Nullable []> reusableBuffer = new AtomicReference<>();
 
   /** Creates an instance for the table files in {@code directory}. */
   public ProcTables(Path directory) {
@@ -71,14 +71,14 @@ public final class ProcTables implements TableFiles {
   @Override
   public void read(String table, Piece to) throws IOException {
     try (FileChannel file = FileChannel.open(directory.resolve(table), StandardOpenOption.READ)) {
-      byte[] last = spare.getAndSet(null);
+      byte[] last = reusableBuffer.getAndSet(null);
       byte[] bytes = last == null ? new byte[READ_BYTES] : last;
       ByteBuffer buffer = ByteBuffer.wrap(bytes);
       int count;
       while ((count = file.read(buffer.clear())) > 0) {
         to.take(bytes, 0, count);
       }
-      spare.set(bytes);
+      reusableBuffer.set(bytes);
     }
   }
 

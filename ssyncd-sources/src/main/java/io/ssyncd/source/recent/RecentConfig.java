@@ -27,14 +27,14 @@ public record RecentConfig(
     Path timerList,
     Path moduleDir,
     Conntrack conntrack) {
-  private static final Duration SHORTEST = Duration.ofMillis(10);
-  private static final Duration LONGEST = Duration.ofMinutes(1);
+  private static final Duration MIN_INTERVAL = Duration.ofMillis(10);
+  private static final Duration MAX_INTERVAL = Duration.ofMinutes(1);
 
   public RecentConfig {
     tables = List.copyOf(tables);
     policies = List.copyOf(policies);
-    tables.forEach(Globs::compile);
-    if (interval.compareTo(SHORTEST) < 0 || interval.compareTo(LONGEST) > 0) {
+    tables.forEach(RecentTableGlobs::compile);
+    if (interval.compareTo(MIN_INTERVAL) < 0 || interval.compareTo(MAX_INTERVAL) > 0) {
       throw new IllegalArgumentException(
           "the interval between scans of the xt_recent tables must be between 10 ms and 1 min, not "
               + interval.toMillis()
@@ -111,7 +111,7 @@ public record RecentConfig(
   /** Returns the first policy whose glob matches the table, or {@link TablePolicy#NONE}. */
   public TablePolicy policy(String table) {
     return policies.stream()
-        .filter(policy -> new Globs(List.of(policy.tables())).match(table))
+        .filter(policy -> new RecentTableGlobs(List.of(policy.tables())).matches(table))
         .findFirst()
         .orElse(TablePolicy.NONE);
   }

@@ -25,22 +25,24 @@ import org.jspecify.annotations.Nullable;
  * disappears or is re-created, its rules were removed or reloaded, so nothing is deleted. The
  * member is instead asked to restore the table, at most once per {@link WriteBack#PAUSE}. If a
  * policy sets a lifetime, expired entries leave the replicated state once the kernel no longer
- * holds them; see {@link Expiry}.
+ * holds them; see {@link RecentEntryExpiry}.
  */
 public final class RecentSource implements SessionSource {
   private final KernelTables tables;
   private final SourceHealth health = new SourceHealth();
   private final WriteBack writeBack = new WriteBack();
   private final ConntrackEvents newFlows;
-  private final SilentConntrack silence;
-  private volatile @Nullable RecentSession session;
+  private final MissingConntrackEventsCheck conntrackCheck;
+  private volatile @Nullable RecentPoller poller;
   private volatile boolean standby;
 
   /** Creates a source in the stopped state. */
   public RecentSource(KernelTables tables) {
     this.tables = tables;
     this.newFlows = new ConntrackEvents(tables.config().conntrack(), health);
-    this.silence = new SilentConntrack(newFlows::silent, health, SilentConntrack.SWITCH);
+    this.conntrackCheck =
+        new MissingConntrackEventsCheck(
+            newFlows::isRunningWithoutEvents, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
   }
 
   @Override
@@ -50,7 +52,7 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
-    run(new RecentSession(tables, intake, health, writeBack, silence), Mode.INGEST);
+    startPoller(new RecentPoller(tables, intake, health, writeBack, conntrackCheck), Mode.INGEST);
   }
 
   @Override
@@ -65,32 +67,32 @@ public final class RecentSource implements SessionSource {
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
     Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
-    run(
-        new RecentSession(tables, packets, new SourceHealth(), new WriteBack(), silence),
+    startPoller(
+        new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
         Mode.STANDBY);
   }
 
-  private void run(RecentSession started, Mode mode) {
+  private void startPoller(RecentPoller started, Mode mode) {
     stop();
     standby = mode == Mode.STANDBY;
-    session = started;
+    poller = started;
     Threads.startDaemon("recent-source", started);
-    newFlows.start(started::hint);
+    newFlows.start(started::requestEarlyScan);
   }
 
   @Override
   public synchronized void stop() {
     newFlows.stop();
-    RecentSession current = session;
+    RecentPoller current = poller;
     if (current != null) {
       current.stop();
-      session = null;
+      poller = null;
     }
   }
 
   @Override
   public synchronized void resync() {
-    RecentSession current = session;
+    RecentPoller current = poller;
     if (current != null) {
       current.resync();
     }
@@ -101,9 +103,9 @@ public final class RecentSource implements SessionSource {
    * in the kernel. The caller must hold the table's lock. Does nothing if the source is stopped.
    */
   public synchronized void cleared(String table) {
-    RecentSession current = session;
+    RecentPoller current = poller;
     if (current != null) {
-      current.cleared(table);
+      current.onTableCleared(table);
     }
   }
 
@@ -134,7 +136,7 @@ public final class RecentSource implements SessionSource {
         Figure.gauge(
             "conntrack_running",
             "1 if the conntrack program that reports new flows is running, otherwise 0.",
-            newFlows.running() ? 1 : 0));
+            newFlows.isRunning() ? 1 : 0));
     all.add(
         Figure.counter(
             "conntrack_hints",
@@ -146,8 +148,8 @@ public final class RecentSource implements SessionSource {
             "conntrack_restarts",
             "Number of times that the conntrack program exited unexpectedly or failed to start.",
             newFlows.restarts()));
-    RecentSession current = session;
-    PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.pace();
+    RecentPoller current = poller;
+    PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.scanStats();
     all.add(
         Figure.counter(
             "recent_looks",
@@ -169,9 +171,9 @@ public final class RecentSource implements SessionSource {
   @Override
   public SourceStatus status() {
     // A stopped source does not scan, so its earlier warnings may be out of date and are omitted.
-    boolean stopped = session == null || standby;
+    boolean stopped = poller == null || standby;
     return new SourceStatus(
-        stopped ? areThere() : health.connected(),
+        stopped ? canListTables() : health.connected(),
         health.events(),
         tables.malformed(),
         stopped ? List.of() : health.warnings());
@@ -181,7 +183,7 @@ public final class RecentSource implements SessionSource {
    * Returns whether the xt_recent tables can be listed. On a follower, this shows operators whether
    * entries could be written to the kernel.
    */
-  private boolean areThere() {
+  private boolean canListTables() {
     try {
       List<String> unused = tables.names();
       return true;

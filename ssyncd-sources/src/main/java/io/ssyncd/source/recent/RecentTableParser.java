@@ -39,7 +39,7 @@ public final class RecentTableParser {
    * Buffers a row that continues in the next chunk. This is rare, because the kernel's chunks
    * usually end at a row boundary.
    */
-  private byte[] rest = NONE;
+  private byte[] partialLine = NONE;
 
   private int length;
 
@@ -72,21 +72,21 @@ public final class RecentTableParser {
     for (int i = from; i < end; i++) {
       if (bytes[i] == '\n') {
         if (length == 0) {
-          endOfLine(bytes, at, i);
+          handleLine(bytes, at, i);
           offset += i + 1 - at;
         } else {
-          keep(bytes, at, i + 1 - at);
-          endOfLine(rest, 0, length - 1);
+          appendPartialLine(bytes, at, i + 1 - at);
+          handleLine(partialLine, 0, length - 1);
           offset += length;
           length = 0;
         }
         at = i + 1;
       }
     }
-    keep(bytes, at, end - at);
+    appendPartialLine(bytes, at, end - at);
     if (length > MAX_ROW_BYTES) {
       if (!skipping) {
-        malformed(0, "the line is longer than " + MAX_ROW_BYTES + " bytes");
+        reportMalformed(0, "the line is longer than " + MAX_ROW_BYTES + " bytes");
       }
       skipping = true;
       offset += length;
@@ -94,18 +94,18 @@ public final class RecentTableParser {
     }
   }
 
-  private void keep(byte[] bytes, int from, int count) {
-    if (count > rest.length - length) {
-      rest = Arrays.copyOf(rest, Math.max(2 * rest.length, length + count));
+  private void appendPartialLine(byte[] bytes, int from, int count) {
+    if (count > partialLine.length - length) {
+      partialLine = Arrays.copyOf(partialLine, Math.max(2 * partialLine.length, length + count));
     }
-    System.arraycopy(bytes, from, rest, length, count);
+    System.arraycopy(bytes, from, partialLine, length, count);
     length += count;
   }
 
   /** Signals the end of the input, and reports an incomplete last row as malformed. */
   public void end() {
     if (length > 0 && !skipping) {
-      malformed(length, "the file ends in the middle of a line");
+      reportMalformed(length, "the file ends in the middle of a line");
     }
     length = 0;
   }
@@ -115,12 +115,12 @@ public final class RecentTableParser {
     return line - 1;
   }
 
-  private void endOfLine(byte[] bytes, int from, int to) {
+  private void handleLine(byte[] bytes, int from, int to) {
     if (skipping) {
       skipping = false;
     } else if (line > MAX_ROWS) {
       if (line == MAX_ROWS + 1L) {
-        malformed(0, "the table has more than " + MAX_ROWS + " entries; the rest is ignored");
+        reportMalformed(0, "the table has more than " + MAX_ROWS + " entries; the rest is ignored");
       }
     } else {
       cursor.reset(bytes, from, to);
@@ -128,7 +128,7 @@ public final class RecentTableParser {
       if (problem == null) {
         handler.row(row);
       } else {
-        malformed(cursor.at - from, problem);
+        reportMalformed(cursor.position - from, problem);
       }
     }
     line++;
@@ -139,7 +139,7 @@ public final class RecentTableParser {
    *
    * @param column the byte offset of the error within the row
    */
-  private void malformed(int column, String problem) {
+  private void reportMalformed(int column, String problem) {
     handler.malformed(new MalformedRow(table, line, offset + column, problem));
   }
 
@@ -149,44 +149,50 @@ public final class RecentTableParser {
    */
   private @org.jspecify.annotations.Nullable String parse() {
     row.clear();
-    if (!cursor.word(SRC)) {
+    if (!cursor.consumeLiteral(SRC)) {
       return "the line does not begin with src=";
     }
-    RecentAddress address = cursor.address();
+    RecentAddress address = cursor.parseAddress();
     if (address == null) {
       return "expected an IP address";
     }
     row.address = address;
-    if (!cursor.word(TTL) || !cursor.number() || cursor.value < 0 || cursor.value > 255) {
+    if (!cursor.consumeLiteral(TTL)
+        || !cursor.parseNumber()
+        || cursor.value < 0
+        || cursor.value > 255) {
       return "expected ttl: with a value from 0 to 255";
     }
     row.ttl = (int) cursor.value;
-    if (!cursor.word(LAST_SEEN) || !cursor.number()) {
+    if (!cursor.consumeLiteral(LAST_SEEN) || !cursor.parseNumber()) {
       return "expected last_seen: with a number";
     }
     long lastSeen = cursor.value;
-    if (!cursor.word(OLDEST) || !cursor.number() || cursor.value < 0 || cursor.value > 65_536) {
+    if (!cursor.consumeLiteral(OLDEST)
+        || !cursor.parseNumber()
+        || cursor.value < 0
+        || cursor.value > 65_536) {
       return "expected oldest_pkt: with a value from 0 to 65536";
     }
     int index = (int) cursor.value;
-    return stamps(index, lastSeen);
+    return parseTimestamps(index, lastSeen);
   }
 
-  private @org.jspecify.annotations.Nullable String stamps(int index, long lastSeen) {
+  private @org.jspecify.annotations.Nullable String parseTimestamps(int index, long lastSeen) {
     byte[] separator = SPACE;
     do {
-      if (!cursor.word(separator) || !cursor.number()) {
+      if (!cursor.consumeLiteral(separator) || !cursor.parseNumber()) {
         return "a timestamp is missing or is not a 64-bit number";
       }
       if (!row.add(cursor.value)) {
         return "the entry has more than " + (RowView.MAX_STAMPS - 1) + " timestamps";
       }
       separator = COMMA;
-    } while (!cursor.ended());
+    } while (!cursor.isAtEnd());
     if (index > row.stamps()) {
       return "oldest_pkt is " + index + ", but the entry has only " + row.stamps() + " timestamps";
     }
-    row.order(index, lastSeen);
+    row.sortTimestamps(index, lastSeen);
     return null;
   }
 

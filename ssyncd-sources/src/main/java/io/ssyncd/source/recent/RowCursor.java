@@ -12,99 +12,99 @@ final class RowCursor {
   private int end;
 
   /** The current byte index. After a parse failure, it is near the error. */
-  int at;
+  int position;
 
-  /** The number that {@link #number} read, unsigned. */
+  /** The number that {@link #parseNumber} read, unsigned. */
   long value;
 
   void reset(byte[] bytes, int from, int to) {
     this.bytes = bytes;
-    this.at = from;
+    this.position = from;
     this.end = to;
   }
 
-  boolean ended() {
-    return at == end;
+  boolean isAtEnd() {
+    return position == end;
   }
 
   /** Advances past the given bytes if they come next, and returns whether they did. */
-  boolean word(byte[] word) {
-    if (end - at < word.length
-        || !Arrays.equals(bytes, at, at + word.length, word, 0, word.length)) {
+  boolean consumeLiteral(byte[] word) {
+    if (end - position < word.length
+        || !Arrays.equals(bytes, position, position + word.length, word, 0, word.length)) {
       return false;
     }
-    at += word.length;
+    position += word.length;
     return true;
   }
 
   /** Reads an unsigned decimal number of up to 64 bits. */
-  boolean number() {
-    int start = at;
+  boolean parseNumber() {
+    int start = position;
     long number = 0;
-    while (at < end && bytes[at] >= '0' && bytes[at] <= '9') {
-      int digit = bytes[at] - '0';
-      if (at - start >= 19
+    while (position < end && bytes[position] >= '0' && bytes[position] <= '9') {
+      int digit = bytes[position] - '0';
+      if (position - start >= 19
           && (Long.compareUnsigned(number, Long.divideUnsigned(-1L, 10)) > 0
               || Long.compareUnsigned(number * 10 + digit, digit) < 0)) {
         return false;
       }
       number = number * 10 + digit;
-      at++;
+      position++;
     }
     value = number;
-    return at > start;
+    return position > start;
   }
 
   /**
    * Parses an IP address that extends to the next space. Returns null if the text is not a valid
    * address.
    */
-  @Nullable RecentAddress address() {
-    int space = at;
+  @Nullable RecentAddress parseAddress() {
+    int space = position;
     boolean v6 = false;
     while (space < end && bytes[space] != ' ') {
       v6 |= bytes[space++] == ':';
     }
-    return v6 ? address6(space) : address4(space);
+    return v6 ? parseIpv6(space) : parseIpv4(space);
   }
 
-  private @Nullable RecentAddress address4(int to) {
+  private @Nullable RecentAddress parseIpv4(int to) {
     long address = 0;
     for (int part = 0; part < 4; part++) {
-      if (part > 0 && !dot(to)) {
+      if (part > 0 && !consumeDot(to)) {
         return null;
       }
-      int start = at;
-      if (!number() || value < 0 || value > 255 || at - start > 3) {
+      int start = position;
+      if (!parseNumber() || value < 0 || value > 255 || position - start > 3) {
         return null;
       }
       address = address << 8 | value;
     }
-    return at == to ? RecentAddress.ipv4(address) : null;
+    return position == to ? RecentAddress.ipv4(address) : null;
   }
 
-  private boolean dot(int to) {
-    return at < to && bytes[at++] == '.';
+  private boolean consumeDot(int to) {
+    return position < to && bytes[position++] == '.';
   }
 
   /**
    * Parses eight groups of four hexadecimal digits. The kernel's %pI6 format never compresses an
    * address.
    */
-  private @Nullable RecentAddress address6(int to) {
-    if (to - at != RecentAddress.MAX_TEXT_BYTES) {
+  private @Nullable RecentAddress parseIpv6(int to) {
+    if (to - position != RecentAddress.MAX_TEXT_BYTES) {
       return null;
     }
     long high = 0;
     long low = 0;
-    for (int i = 0; i < RecentAddress.MAX_TEXT_BYTES; i++, at++) {
+    for (int i = 0; i < RecentAddress.MAX_TEXT_BYTES; i++, position++) {
       if (i % 5 == 4) {
-        if (bytes[at] != ':') {
+        if (bytes[position] != ':') {
           return null;
         }
         continue;
       }
-      int digit = Character.digit((char) (bytes[at] & 0xFF), 16);
+      int digit = Character.digit((char) (bytes[position] & 0xFF), 16);
       if (digit < 0) {
         return null;
       }

@@ -87,7 +87,7 @@ public final class RowView {
    * @param index the ring buffer slot that the kernel writes next
    * @param lastSeen the newest timestamp according to the kernel
    */
-  void order(int index, long lastSeen) {
+  void sortTimestamps(int index, long lastSeen) {
     if (stamps.length <= ring.length) {
       stamps = new long[ring.length + 1];
     }

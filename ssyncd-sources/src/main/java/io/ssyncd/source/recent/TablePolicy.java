@@ -20,7 +20,7 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
   public static final TablePolicy NONE = new TablePolicy("*", Optional.empty(), Hits.PRESENCE);
 
   public TablePolicy {
-    Globs.compile(tables);
+    RecentTableGlobs.compile(tables);
     if (persistence.isPresent() && persistence.get().compareTo(Duration.ZERO) <= 0) {
       throw new IllegalArgumentException(
           "the persistence time (seconds) must be positive for the tables " + tables);

@@ -14,7 +14,7 @@ final class TickLength {
   /**
    * The minimum time between two readings. Over this time, 250 Hz and 300 Hz differ by 15 ticks.
    */
-  static final long APART_NANOS = 300_000_000;
+  static final long MIN_SAMPLE_GAP_NANOS = 300_000_000;
 
   /**
    * At boot, the jiffies counter starts 300 seconds before the value 2^32 (INITIAL_JIFFIES in
@@ -36,24 +36,26 @@ final class TickLength {
    * Estimates the tick length from a single reading and the uptime. Returns empty on a 32-bit
    * kernel, when the counter is near 2^32, or if the result matches no known tick rate.
    */
-  static OptionalLong sinceBoot(JiffiesReader.Reading reading, JiffiesWidth width) {
+  static OptionalLong estimateFromUptime(JiffiesReader.Reading reading, JiffiesWidth width) {
     double seconds = reading.nanos() / 1e9 - WRAP_SECONDS;
     if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
       return OptionalLong.empty();
     }
-    return snap((reading.jiffies() - (1L << 32)) / seconds, 0);
+    return snapToKnownRate((reading.jiffies() - (1L << 32)) / seconds, 0);
   }
 
   /**
-   * Computes the tick length from two readings that are at least {@link #APART_NANOS} apart.
+   * Computes the tick length from two readings that are at least {@link #MIN_SAMPLE_GAP_NANOS}
+   * apart.
    *
    * @throws IOException if the result matches no tick rate that Linux supports
    */
-  static long between(JiffiesReader.Reading first, JiffiesReader.Reading second, JiffiesWidth width)
+  static long measureBetween(
+      JiffiesReader.Reading first, JiffiesReader.Reading second, JiffiesWidth width)
       throws IOException {
     double seconds = (second.nanos() - first.nanos()) / 1e9;
     double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
-    return snap(measured, 1.5 / seconds)
+    return snapToKnownRate(measured, 1.5 / seconds)
         .orElseThrow(
             () ->
                 new IOException(
@@ -62,7 +64,7 @@ final class TickLength {
                         + " Hz, which is not a known kernel tick rate"));
   }
 
-  private static OptionalLong snap(double measured, double slack) {
+  private static OptionalLong snapToKnownRate(double measured, double slack) {
     for (int hz : HZ) {
       if (Math.abs(measured - hz) <= slack + hz * TOLERANCE) {
         return OptionalLong.of(1_000_000_000L / hz);

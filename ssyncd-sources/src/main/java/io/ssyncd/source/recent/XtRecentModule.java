@@ -31,11 +31,11 @@ public record XtRecentModule(
    * Reads the module's information from {@code directory}, normally {@code /sys/module/xt_recent}.
    */
   static XtRecentModule read(Path directory) {
-    OptionalInt stamps = number(directory.resolve("parameters/ip_pkt_list_tot"));
+    OptionalInt stamps = readInt(directory.resolve("parameters/ip_pkt_list_tot"));
     return new XtRecentModule(
-        text(directory.resolve("version")),
-        text(directory.resolve("srcversion")),
-        number(directory.resolve("parameters/ip_list_tot")),
+        readText(directory.resolve("version")),
+        readText(directory.resolve("srcversion")),
+        readInt(directory.resolve("parameters/ip_list_tot")),
         stamps.orElse(0) == 0 ? OptionalInt.empty() : stamps);
   }
 
@@ -54,8 +54,8 @@ public record XtRecentModule(
     return version.equals(RESTORE_VERSION);
   }
 
-  private static OptionalInt number(Path file) {
-    String text = text(file);
+  private static OptionalInt readInt(Path file) {
+    String text = readText(file);
     try {
       return text.isEmpty() ? OptionalInt.empty() : OptionalInt.of(Integer.parseInt(text));
     } catch (NumberFormatException e) {
@@ -64,7 +64,7 @@ public record XtRecentModule(
     }
   }
 
-  private static String text(Path file) {
+  private static String readText(Path file) {
     try {
       return Files.exists(file) ? Files.readString(file, StandardCharsets.ISO_8859_1).strip() : "";
     } catch (IOException e) {

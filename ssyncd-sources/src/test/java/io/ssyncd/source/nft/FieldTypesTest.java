@@ -51,25 +51,25 @@ class FieldTypesTest {
         "::1",
         "10.1.0.7 "
       })
-  void whatIsNoAddressIsNotTaken(String text) {
-    assertThat(FieldType.IPV4_ADDR.value(text)).isEmpty();
-    assertThat(FieldType.IPV6_ADDR.value(text.replace("::1", "::1::"))).isEmpty();
-    assertThat(FieldType.ETHER_ADDR.value(text)).isEmpty();
+  void rejectsInvalidAddresses(String text) {
+    assertThat(FieldType.IPV4_ADDR.parse(text)).isEmpty();
+    assertThat(FieldType.IPV6_ADDR.parse(text.replace("::1", "::1::"))).isEmpty();
+    assertThat(FieldType.ETHER_ADDR.parse(text)).isEmpty();
   }
 
   @Test
-  void numbersHaveToFit() {
-    assertThat(FieldType.INET_SERVICE.value("65536")).isEmpty();
-    assertThat(FieldType.INET_PROTO.value("-1")).isEmpty();
-    assertThat(FieldType.INET_PROTO.value("tcp")).isEmpty();
-    assertThat(FieldType.MARK.value("0x100000000")).isEmpty();
+  void rejectsOutOfRangeNumbers() {
+    assertThat(FieldType.INET_SERVICE.parse("65536")).isEmpty();
+    assertThat(FieldType.INET_PROTO.parse("-1")).isEmpty();
+    assertThat(FieldType.INET_PROTO.parse("tcp")).isEmpty();
+    assertThat(FieldType.MARK.parse("0x100000000")).isEmpty();
     FieldTypes two = FieldTypes.of(0x1cd).orElseThrow();
     assertThat(two.bytes(List.of("10.1.0.7"))).isEmpty();
     assertThat(two.text(bytes("0a010007"))).isEqualTo("0a010007");
   }
 
   @Test
-  void typesThatAreNotKeptAreNone() {
+  void unsupportedTypeCodesYieldEmpty() {
     assertThat(FieldTypes.of(0)).contains(FieldTypes.NONE);
     assertThat(FieldTypes.of(0x29)).isEqualTo(Optional.empty());
     assertThat(FieldTypes.of(0x7 << 6 | 0x29)).isEmpty();
@@ -77,7 +77,7 @@ class FieldTypesTest {
   }
 
   @Test
-  void marksAloneAreInTheHostsOrder() {
+  void onlyMarksUseHostByteOrder() {
     FieldTypes types = FieldTypes.of(0xd << 6 | 0x13).orElseThrow();
     boolean little = ByteOrder.nativeOrder() == ByteOrder.LITTLE_ENDIAN;
     assertThat(types.swapMarks(bytes("01bb000000000201")))

@@ -23,25 +23,25 @@ class FlowKeysTest {
 
   private static Stream<String> keys(FieldType... fields) {
     FieldTypes type = new FieldTypes(List.of(fields));
-    return FlowKeys.of(type, FLOW).stream().map(type::text);
+    return FlowKeys.candidateKeys(type, FLOW).stream().map(type::text);
   }
 
   @Test
-  void aKeyIsMadeOfTheClientAndThenOfTheService() {
+  void keyUsesTheClientAddressBeforeTheServiceAddress() {
     assertThat(keys(IPV4_ADDR)).containsExactly("10.1.0.7");
     assertThat(keys(IPV4_ADDR, IPV4_ADDR)).containsExactly("10.1.0.7 . 10.2.0.9");
     assertThat(keys(IPV4_ADDR, INET_PROTO)).containsExactly("10.1.0.7 . 6");
   }
 
   @Test
-  void aPortMayBeEithers() {
+  void portFieldMayBeTheSourceOrDestinationPort() {
     assertThat(keys(IPV4_ADDR, INET_SERVICE)).containsExactly("10.1.0.7 . 40000", "10.1.0.7 . 80");
     assertThat(keys(IPV4_ADDR, INET_SERVICE, INET_SERVICE))
         .containsExactly("10.1.0.7 . 40000 . 80", "10.1.0.7 . 80 . 40000");
   }
 
   @Test
-  void whatAFlowDoesNotTellIsLeftToTheNextLook() {
+  void yieldsNoKeysForTypesThatAFlowCannotSupply() {
     assertThat(keys(IPV6_ADDR)).isEmpty();
     assertThat(keys(IPV4_ADDR, ETHER_ADDR)).isEmpty();
     assertThat(keys(INET_SERVICE)).isEmpty();

@@ -2,7 +2,7 @@ package io.ssyncd.source.nft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** A daemon that cannot call the kernel takes the nft program; one without the right says so. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Tag("long")
 class HostMapsTest {
   /** What such a daemon sees. */
@@ -54,31 +54,32 @@ class HostMapsTest {
   private static final String JAVA = ProcessHandle.current().info().command().orElseThrow();
 
   @Test
-  void whatCannotBeUnpackedIsDoneWithout() throws Exception {
+  void fallsBackToTheNftProgramIfTheNativeLibraryCannotBeExtracted() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create()) {
       namespace.run("nft", "add table ip shop; add set ip shop clients { type ipv4_addr; }");
       List<String> enter = List.of("ip", "netns", "exec", namespace.name());
-      assertThat(look(enter, "-Dsome=thing").ok().out()).isEqualTo("NetlinkMaps 1\nnetlink\n");
-      assertThat(look(enter, "-Djffi.extract.dir=/proc/sys").ok().out())
-          .startsWith("ProgramMaps 1\n")
+      assertThat(look(enter, "-Dsome=thing").assertSuccess().out())
+          .isEqualTo("NetlinkMaps 1\nnetlink\n");
+      assertThat(look(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().out())
+          .startsWith("NftProgramMaps 1\n")
           .doesNotContain("netlink");
     }
   }
 
   @Test
-  void theMissingRightIsNamed() {
-    Command.Result result =
+  void reportsMissingCapNetAdmin() {
+    ExternalCommand.Result result =
         look(List.of("setpriv", "--bounding-set", "-net_admin"), "-Dsome=thing", "events");
     assertThat(result.exit()).isNotZero();
     assertThat(result.out()).contains("EPERM");
     assertThat(result.err()).contains("nftables: ", "CAP_NET_ADMIN");
   }
 
-  private static Command.Result look(List<String> before, String option, String... words) {
+  private static ExternalCommand.Result look(List<String> before, String option, String... words) {
     List<String> command = new ArrayList<>(before);
     command.addAll(List.of(JAVA, option, "-cp", System.getProperty("java.class.path")));
     command.add(Look.class.getName());
     command.addAll(List.of(words));
-    return Command.run(command);
+    return ExternalCommand.run(command);
   }
 }

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** What every kind of map becomes when it is read and written, and what the kernel refuses. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Tag("long")
 class KernelMapsTest {
   private static final String CLIENTS = "inet shop clients";
@@ -55,7 +55,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void elementsOfEveryTypeAreWrittenAsNftReadsThem(MapsOf way) throws Exception {
+  void elementsOfEveryTypeAreWrittenAsNftReadsThem(NftAccessMethod way) throws Exception {
     List<String> types =
         List.of(
             "ipv4_addr = 10.1.0.7",
@@ -69,7 +69,7 @@ class KernelMapsTest {
             "ether_addr . inet_proto . mark = 02:00:00:0a:0b:ff . 6 . 0x80000201",
             "ipv6_addr . ipv4_addr . inet_service = fe80::7 . 1.2.3.4 . 1");
     List<String> families = List.of("netdev", "inet", "ip", "ip6", "bridge", "arp");
-    for (String family : way == MapsOf.NETLINK ? families : families.subList(0, 1)) {
+    for (String family : way == NftAccessMethod.NETLINK ? families : families.subList(0, 1)) {
       namespace.run("nft", "add table " + family + " t");
       for (int i = 0; i < types.size(); i++) {
         String[] key = types.get(i).split(" = ");
@@ -85,15 +85,16 @@ class KernelMapsTest {
           String[] key = types.get(i).split(" = ");
           String[] data = types.get(types.size() - 1 - i).split(" = ");
           String map = family + " t persist-" + i + "/" + "x";
-          moves(maps, map, key, data);
-          moves(maps, map + ".set", key, new String[] {"", ""});
+          assertRoundTrip(maps, map, key, data);
+          assertRoundTrip(maps, map + ".set", key, new String[] {"", ""});
         }
       }
       namespace.run("nft", "flush ruleset");
     }
   }
 
-  private void moves(NftMaps maps, String name, String[] key, String[] data) throws Exception {
+  private void assertRoundTrip(NftMaps maps, String name, String[] key, String[] data)
+      throws Exception {
     MapShape map = maps.find(name).orElseThrow();
     assertThat(map.key().toString()).isEqualTo(key[0]);
     assertThat(map.data().toString()).isEqualTo(data[0]);
@@ -129,7 +130,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void mapsSayWhatTheyAreAndWhyTheyAreNotKept(MapsOf way) throws Exception {
+  void reportsMapPropertiesAndWhyAMapIsUnsupported(NftAccessMethod way) throws Exception {
     String longest = "m".repeat(255 - "inet shop ".length());
     namespace.run(
         "nft",
@@ -194,7 +195,7 @@ class KernelMapsTest {
   /** Rules that were loaded anew are another map's, whatever is in it. */
   @ParameterizedTest
   @EnumSource
-  void aMapIsAnotherWhenItWasMadeAnew(MapsOf way) throws Exception {
+  void recreatedMapHasANewIdentity(NftAccessMethod way) throws Exception {
     String table = "add table inet shop; add map " + CLIENTS + " { type ipv4_addr : mark; }";
     String[] changes = {
       "delete map inet shop clients; " + table,
@@ -219,7 +220,7 @@ class KernelMapsTest {
   /** Whatever is there, an element that is deleted and added has what was written. */
   @ParameterizedTest
   @EnumSource
-  void theTimeThatIsLeftIsWritten(MapsOf way) throws Exception {
+  void writesTheRemainingLifetime(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; timeout 10m; size 2;");
       long now = System.currentTimeMillis();
@@ -257,7 +258,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void aRefusalNamesTheElementAndNothingIsDone(MapsOf way) throws Exception {
+  void rejectedWriteNamesTheElementAndChangesNothing(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; timeout 10m; size 3;");
       long end = System.currentTimeMillis() + 5 * MINUTE;
@@ -296,7 +297,7 @@ class KernelMapsTest {
   /** What nft itself says of elements beside key and data is left alone. */
   @ParameterizedTest
   @EnumSource
-  void countersCommentsAndElementsWithoutAnEndAreRead(MapsOf way) throws Exception {
+  void readsElementsWithCountersCommentsOrNoExpiry(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; counter;");
       namespace.run(
@@ -318,7 +319,7 @@ class KernelMapsTest {
   /** A copy without its limit would have the rule drop all packets of the client. */
   @ParameterizedTest
   @EnumSource
-  void elementsThatLimitAClientAreNotShown(MapsOf way) throws Exception {
+  void omitsElementsWithARateLimit(NftAccessMethod way) throws Exception {
     namespace.run(
         "nft",
         """
@@ -331,9 +332,9 @@ class KernelMapsTest {
           }
         }
         """);
-    namespace.packets("127.0.0.1", 1);
-    namespace.address("10.0.0.2");
-    namespace.packets("10.0.0.2", 1);
+    namespace.sendPackets("127.0.0.1", 1);
+    namespace.addAddress("10.0.0.2");
+    namespace.sendPackets("10.0.0.2", 1);
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = maps.find(CLIENTS).orElseThrow();
       Bytes limited = Bytes.of(new byte[] {127, 0, 0, 1});
@@ -348,7 +349,7 @@ class KernelMapsTest {
   /** The kernel holds it for some seconds more. */
   @ParameterizedTest
   @EnumSource
-  void whoHasExpiredIsNotShown(MapsOf way) throws Exception {
+  void omitsExpiredElements(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; timeout 10m;");
       long end = System.currentTimeMillis() + 200;
@@ -361,7 +362,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void aWholeTableIsWrittenAtOnceListedAndAskedFor(MapsOf way) throws Exception {
+  void writesListsAndLooksUpALargeBatch(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; timeout 1h;");
       long now = System.currentTimeMillis();
@@ -392,7 +393,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void whoFailsInAListingCanAskAgain(MapsOf way) throws Exception {
+  void listingCanBeRetriedAfterTheConsumerThrows(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; timeout 1h;");
       // More than one piece.

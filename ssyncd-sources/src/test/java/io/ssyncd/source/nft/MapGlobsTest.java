@@ -25,7 +25,7 @@ class MapGlobsTest {
   }
 
   @Test
-  void whatElseIsSpecialElsewhereIsNotHere() {
+  void regexMetacharactersMatchLiterally() {
     assertThat(new MapGlobs(List.of("ip t [a]|\\E$")).match("ip t [a]|\\E$")).isTrue();
     assertThat(new MapGlobs(List.of("ip t [a]")).match("ip t a")).isFalse();
     assertThat(new MapGlobs(List.of()).match("ip t a")).isFalse();

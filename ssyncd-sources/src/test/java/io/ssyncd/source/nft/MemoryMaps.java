@@ -26,7 +26,7 @@ final class MemoryMaps implements NftMaps {
   private boolean broken;
 
   /** Makes a map, in the place of the one that was there. */
-  synchronized void make(String name, int size) {
+  synchronized void createMap(String name, int size) {
     FieldTypes address = new FieldTypes(List.of(FieldType.IPV4_ADDR));
     FieldTypes mark = new FieldTypes(List.of(FieldType.MARK));
     String identity = "1." + ++made;
@@ -64,7 +64,7 @@ final class MemoryMaps implements NftMaps {
   }
 
   /** Nothing answers from now on, or all does again. */
-  synchronized void broken(boolean now) {
+  synchronized void setBroken(boolean now) {
     broken = now;
   }
 

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Who listens hears of new flows, and of rules that others load. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Timeout(30)
 class NetfilterEventsTest {
   private static final Bytes LOCAL = Bytes.of(new byte[] {127, 0, 0, 1});
@@ -45,7 +45,7 @@ class NetfilterEventsTest {
       };
 
   @Test
-  void flowsAndRulesAreHeardAndWhatThisProcessWritesIsNot() throws Exception {
+  void reportsFlowsAndRuleChangesButNotOwnWrites() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create();
         NftMaps maps = namespace.call(HostMaps::open);
         NetfilterEvents unused = namespace.call(() -> new NetfilterEvents(listener))) {
@@ -61,7 +61,7 @@ class NetfilterEventsTest {
           add chain inet shop in { type filter hook input priority 0; }
           add rule inet shop in ct state new
           """);
-      namespace.packets("127.0.0.1", 1);
+      namespace.sendPackets("127.0.0.1", 1);
       Object next = heard.take();
       while (!(next instanceof Flow)) {
         next = heard.take();
@@ -71,11 +71,11 @@ class NetfilterEventsTest {
       Element element = new Element(LOCAL, LOCAL, 0, System.currentTimeMillis() + 60_000);
       assertThat(maps.write(clients, List.of(), List.of(element))).isEmpty();
 
-      namespace.packets("127.0.0.1", 1);
+      namespace.sendPackets("127.0.0.1", 1);
       Flow flow = (Flow) heard.take();
       assertThat(flow).isEqualTo(new Flow(LOCAL, LOCAL, 17, flow.sourcePort(), 9));
       assertThat(flow.sourcePort()).isPositive();
-      namespace.packets("::1", 1);
+      namespace.sendPackets("::1", 1);
       assertThat(((Flow) heard.take()).source()).isEqualTo(LOCAL6);
     }
   }

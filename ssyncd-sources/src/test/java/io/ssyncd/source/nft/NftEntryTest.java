@@ -23,7 +23,7 @@ class NftEntryTest {
   private static final Bytes CLIENT = bytes("0a010007");
 
   @Test
-  void itsBytesStay() {
+  void encodingMatchesTheReleasedBytes() {
     NftEntry entry = NftEntry.of(CLIENTS, element(0x201, 0, NOW + 100_000), NOW);
     OpaqueRecord record = entry.toRecord();
     assertThat(record.key())
@@ -37,7 +37,7 @@ class NftEntryTest {
   }
 
   @Test
-  void thoseOfASetHaveNoData() {
+  void setElementsHaveNoValue() {
     FieldTypes both = new FieldTypes(List.of(FieldType.ETHER_ADDR, FieldType.INET_SERVICE));
     MapShape set = map(both, FieldTypes.NONE);
     Bytes key = bytes("0200000a0bff000001bb0000");
@@ -50,7 +50,7 @@ class NftEntryTest {
 
   /** A packet moves the end alone: what was used is all that changes. */
   @Test
-  void aRefreshChangesTheTimeAlone() {
+  void refreshChangesOnlyTheLastUsedTime() {
     OpaqueRecord before = NftEntry.of(CLIENTS, element(1, 0, NOW + 5_000), NOW).toRecord();
     OpaqueRecord after = NftEntry.of(CLIENTS, element(1, 0, NOW + 120_000), NOW).toRecord();
     assertThat(after.value()).isEqualTo(before.value());
@@ -59,7 +59,7 @@ class NftEntryTest {
 
   /** The kernel shows the timeout of the element, of the map, or a rule gave it more than both. */
   @Test
-  void theLifeIsWhatAPacketGives() {
+  void lifetimeComesFromTheElementTheMapOrTheRemainingTime() {
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 1), NOW).lifeMs()).isEqualTo(120_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 9_000, NOW + 1), NOW).lifeMs()).isEqualTo(9_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 200_500), NOW).lifeMs()).isEqualTo(201_000);
@@ -68,7 +68,7 @@ class NftEntryTest {
   }
 
   @Test
-  void whatIsNotKnownIsNoEntry() {
+  void recordsInAnUnknownFormatAreNotDecoded() {
     OpaqueRecord good = NftEntry.of(CLIENTS, element(1, 0, NOW), NOW).toRecord();
     OpaqueKey key = (OpaqueKey) good.key();
     for (String value :

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** The maps of a kernel are read and written as they are. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 class NftMapsTest {
   @Test
   void anElementIsWrittenFoundAndDeleted() throws Exception {

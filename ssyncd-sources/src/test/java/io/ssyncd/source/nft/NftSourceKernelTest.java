@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The source on a kernel's own maps. */
 @Tag("long")
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 class NftSourceKernelTest {
   private static final String MAP = "inet shop clients";
   private static final Bytes MARK = Bytes.of((byte) 0, (byte) 2, (byte) 0, (byte) 0);
@@ -116,11 +116,11 @@ class NftSourceKernelTest {
     }
   }
 
-  private int held() {
+  private int replicatedCount() {
     return intake.table().counts().getOrDefault(new Scope(Kind.NFT, MAP), 0);
   }
 
-  private double looks() {
+  private double pollCount() {
     return source.figures().stream()
         .filter(figure -> figure.name().equals("nft_looks"))
         .findFirst()
@@ -139,13 +139,13 @@ class NftSourceKernelTest {
     List<Bytes> staying = clients(0, 10_000);
     List<Bytes> leaving = clients(10_000, 20_000);
     write(0, 20_000, 120_000);
-    FollowedMap map =
-        new FollowedMap(shape, new Reporter(intake, new SourceHealth()), HostClock.system(), 10);
+    NftMapTracker map =
+        new NftMapTracker(shape, new Reporter(intake, new SourceHealth()), HostClock.system(), 10);
     // Look up every key, because any listing may be incomplete.
     for (Element element : maps.get(shape, clients(0, 20_000))) {
-      boolean unused = map.take(element, 0);
+      boolean unused = map.onElementSeen(element, 0);
     }
-    assertThat(held()).isEqualTo(20_000);
+    assertThat(replicatedCount()).isEqualTo(20_000);
 
     Set<Bytes> listed = new HashSet<>();
     try (NftMaps secondSocket = namespace.call(HostMaps::open)) {
@@ -157,20 +157,20 @@ class NftSourceKernelTest {
                   delete(secondSocket, shape, leaving);
                 }
               });
-      assertThat(new MapLook(map, 0, () -> false).run(shrinking)).isTrue();
+      assertThat(new NftMapScan(map, 0, () -> false).scanAll(shrinking)).isTrue();
     }
     assertThat(listed.containsAll(staying)).as("the listing was complete").isFalse();
     // This look finds the deletions of elements that were listed before they were deleted.
-    assertThat(new MapLook(map, 0, () -> false).run(maps)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).scanAll(maps)).isTrue();
 
     Set<Bytes> deleted =
-        intake.offered().stream()
+        intake.offeredMutations().stream()
             .filter(Mutation.Delete.class::isInstance)
             .map(each -> NftEntry.registers((OpaqueKey) ((Mutation.Delete) each).key()))
             .collect(Collectors.toSet());
     assertThat(staying.stream().filter(deleted::contains).count()).as("wrongly deleted").isZero();
     assertThat(deleted.size()).isEqualTo(leaving.size());
-    assertThat(held()).isEqualTo(staying.size());
+    assertThat(replicatedCount()).isEqualTo(staying.size());
   }
 
   private static List<Bytes> clients(int from, int to) {
@@ -220,52 +220,52 @@ class NftSourceKernelTest {
   }
 
   @Test
-  void aFlushDeletesAndAReloadIsWrittenBack() throws Exception {
+  void flushDeletesRecordsButRulesetReloadTriggersAWriteBack() throws Exception {
     write(0, 10_000, 100_000);
     start();
-    await().atMost(PATIENCE).until(() -> held() == 10_000);
+    await().atMost(PATIENCE).until(() -> replicatedCount() == 10_000);
 
     load();
-    await().atMost(PATIENCE).until(() -> intake.replacements() == 1);
-    assertThat(held()).isEqualTo(10_000);
+    await().atMost(PATIENCE).until(() -> intake.replacementCount() == 1);
+    assertThat(replicatedCount()).isEqualTo(10_000);
 
     source.stop();
     write(0, 10_000, 100_000);
     start();
-    double looks = looks();
-    await().until(() -> looks() > looks + 1);
+    double looks = pollCount();
+    await().until(() -> pollCount() > looks + 1);
     namespace.run("nft", "flush map " + MAP);
-    await().atMost(PATIENCE).until(() -> held() == 0);
-    assertThat(intake.replacements()).isEqualTo(1);
+    await().atMost(PATIENCE).until(() -> replicatedCount() == 0);
+    assertThat(intake.replacementCount()).isEqualTo(1);
   }
 
   /** With an interval that no test would wait for. */
   @Test
-  void aNewClientIsToldWithoutALook() throws Exception {
-    namespace.address("10.0.0.1");
-    namespace.address("10.0.0.2");
+  void newClientIsReportedWithoutAPoll() throws Exception {
+    namespace.addAddress("10.0.0.1");
+    namespace.addAddress("10.0.0.2");
     source = new NftSource(config(Duration.ofHours(1)));
     start();
-    await().until(() -> looks() > 0);
+    await().until(() -> pollCount() > 0);
     await()
         .until(
             () -> {
-              namespace.packets("10.0.0.1", 1);
-              return held() == 1;
+              namespace.sendPackets("10.0.0.1", 1);
+              return replicatedCount() == 1;
             });
-    double looks = looks();
-    namespace.packets("10.0.0.2", 1);
-    await().until(() -> held() == 2);
-    assertThat(looks()).isEqualTo(looks);
+    double looks = pollCount();
+    namespace.sendPackets("10.0.0.2", 1);
+    await().until(() -> replicatedCount() == 2);
+    assertThat(pollCount()).isEqualTo(looks);
   }
 
   @Test
-  void aClientThatRestsIsKnownExactly() throws Exception {
-    namespace.address("10.0.0.1");
+  void idleClientIsReplicatedWithItsExactExpiry() throws Exception {
+    namespace.addAddress("10.0.0.1");
     start();
-    namespace.packets("10.0.0.1", 1);
-    await().until(() -> held() == 1);
-    namespace.packets("10.0.0.1", 1);
+    namespace.sendPackets("10.0.0.1", 1);
+    await().until(() -> replicatedCount() == 1);
+    namespace.sendPackets("10.0.0.1", 1);
 
     await()
         .untilAsserted(

@@ -39,7 +39,7 @@ class NftSourceTest {
 
   @BeforeEach
   void make() {
-    kernel.make(MAP, 0);
+    kernel.createMap(MAP, 0);
   }
 
   @AfterEach
@@ -55,7 +55,7 @@ class NftSourceTest {
     return Bytes.of(ByteBuffer.allocate(4).putInt(0x0A000000 + number).array());
   }
 
-  private void come(int number) {
+  private void addClient(int number) {
     long endMs = System.currentTimeMillis() + MemoryMaps.TIMEOUT_MS;
     kernel.put(MAP, new Element(client(number), ONE, 0, endMs));
   }
@@ -64,26 +64,26 @@ class NftSourceTest {
     return NftEntry.key(MAP, new FieldTypes(List.of(FieldType.IPV4_ADDR)), client(number));
   }
 
-  private int held() {
+  private int replicatedCount() {
     return intake.table().counts().getOrDefault(new Scope(Kind.NFT, MAP), 0);
   }
 
   private void startWith(int clients) {
     for (int i = 0; i < clients; i++) {
-      come(i);
+      addClient(i);
     }
     source.start(intake);
-    await().until(() -> held() == clients);
-    intake.forget();
+    await().until(() -> replicatedCount() == clients);
+    intake.clearOfferedMutations();
   }
 
   /** Two more looks have begun and ended. */
-  private void looked() {
-    double now = looks();
-    await().until(() -> looks() > now + 2);
+  private void awaitTwoPolls() {
+    double now = pollCount();
+    await().until(() -> pollCount() > now + 2);
   }
 
-  private double looks() {
+  private double pollCount() {
     return source.figures().stream()
         .filter(figure -> figure.name().equals("nft_looks"))
         .findFirst()
@@ -96,59 +96,59 @@ class NftSourceTest {
   }
 
   @Test
-  void whatAListingMissesIsNotDeletedAndWhatIsGoneIs() {
+  void deletesRemovedElementsButNotThoseOmittedFromAListing() {
     startWith(9);
     kernel.hide(client(1), true);
     kernel.hide(client(2), true);
-    looked();
-    assertThat(intake.offered()).isEmpty();
+    awaitTwoPolls();
+    assertThat(intake.offeredMutations()).isEmpty();
 
     kernel.remove(MAP, client(2));
-    await().until(() -> held() == 8);
-    looked();
-    assertThat(intake.offered()).containsExactly(new Mutation.Delete(key(2)));
+    await().until(() -> replicatedCount() == 8);
+    awaitTwoPolls();
+    assertThat(intake.offeredMutations()).containsExactly(new Mutation.Delete(key(2)));
   }
 
   @Test
-  void aMapThatIsFlushedWasEmptiedOnPurpose() {
+  void flushingAMapDeletesItsRecords() {
     startWith(9);
     kernel.flush(MAP);
 
-    await().until(() -> held() == 0);
-    assertThat(intake.replacements()).isZero();
+    await().until(() -> replicatedCount() == 0);
+    assertThat(intake.replacementCount()).isZero();
   }
 
   @Test
-  void aMapThatIsMadeAnewLostItsElementsByAccident() {
+  void recreatedMapTriggersAWriteBackAndDeletesNothing() {
     startWith(9);
-    kernel.make(MAP, 0);
+    kernel.createMap(MAP, 0);
 
-    await().until(() -> intake.replacements() == 1);
+    await().until(() -> intake.replacementCount() == 1);
     assertThat(warnings()).containsExactly("table-emptied");
-    kernel.make(MAP, 0);
-    looked();
-    assertThat(intake.replacements()).as("so soon").isEqualTo(1);
-    assertThat(held()).isEqualTo(9);
-    assertThat(intake.offered()).isEmpty();
+    kernel.createMap(MAP, 0);
+    awaitTwoPolls();
+    assertThat(intake.replacementCount()).as("so soon").isEqualTo(1);
+    assertThat(replicatedCount()).isEqualTo(9);
+    assertThat(intake.offeredMutations()).isEmpty();
   }
 
   @Test
-  void aMapThatWasMadeAnewBeforeTheFirstLookIsWrittenBack() {
+  void mapRecreatedBeforeTheFirstPollIsWrittenBack() {
     startWith(3);
     source.stop();
-    kernel.make(MAP, 0);
+    kernel.createMap(MAP, 0);
     NftSource next = new NftSource(config, () -> kernel, map -> true);
     try {
       next.start(intake);
-      await().until(() -> intake.replacements() == 1);
-      assertThat(held()).isEqualTo(3);
+      await().until(() -> intake.replacementCount() == 1);
+      assertThat(replicatedCount()).isEqualTo(3);
     } finally {
       next.stop();
     }
   }
 
   @Test
-  void aNameThatNoMapHasIsAWarning() {
+  void warnsAboutAConfiguredNameThatMatchesNoMap() {
     NftConfig typo =
         new NftConfig(
             new MapGlobs(List.of("inet shop *", "inet shop client")),
@@ -172,51 +172,51 @@ class NftSourceTest {
   }
 
   @Test
-  void aMapThatIsGoneIsAWarningUntilItComesBack() {
+  void missingMapKeepsItsRecordsAndRaisesAWarning() {
     startWith(3);
     source.stop();
     kernel.drop(MAP);
     source.start(intake);
     await().until(() -> warnings().anyMatch("nft-map-missing"::equals));
-    assertThat(held()).isEqualTo(3);
-    assertThat(intake.replacements()).isZero();
+    assertThat(replicatedCount()).isEqualTo(3);
+    assertThat(intake.replacementCount()).isZero();
 
-    kernel.make(MAP, 0);
-    await().until(() -> intake.replacements() == 1);
-    assertThat(held()).isEqualTo(3);
+    kernel.createMap(MAP, 0);
+    await().until(() -> intake.replacementCount() == 1);
+    assertThat(replicatedCount()).isEqualTo(3);
   }
 
   @Test
-  void aWriteLearnsWhoWasThere() {
+  void knowsWhichElementsItHasSeenInTheCurrentMap() {
     MapShape map = kernel.shape(MAP);
     assertThat(source.has(map, client(1))).isFalse();
     startWith(3);
     assertThat(source.has(map, client(1))).isTrue();
     assertThat(source.has(map, client(7))).isFalse();
 
-    kernel.make(MAP, 0);
+    kernel.createMap(MAP, 0);
     assertThat(source.has(kernel.shape(MAP), client(1))).as("of another map").isFalse();
     source.stop();
     assertThat(source.has(map, client(1))).isFalse();
   }
 
   @Test
-  void aKernelThatCannotBeAskedIsAWarningAndDeletesNothing() {
+  void kernelFailureRaisesAWarningAndDeletesNothing() {
     startWith(3);
-    kernel.broken(true);
+    kernel.setBroken(true);
     await().until(() -> warnings().anyMatch("nft-unavailable"::equals));
     assertThat(source.status().connected()).isFalse();
 
     kernel.flush(MAP);
-    come(0);
-    kernel.broken(false);
-    await().until(() -> held() == 1);
+    addClient(0);
+    kernel.setBroken(false);
+    await().until(() -> replicatedCount() == 1);
     assertThat(warnings()).isEmpty();
     assertThat(source.status().connected()).isTrue();
   }
 
   @Test
-  void aFollowerKnowsWhetherItsKernelCanBeAsked() {
+  void sourceThatIsNotStartedReportsWhetherNftablesIsAvailable() {
     assertThat(source.status().connected()).isTrue();
     NftSource without =
         new NftSource(
@@ -228,45 +228,45 @@ class NftSourceTest {
   }
 
   @Test
-  void aMapWithLittleRoomIsAWarning() {
-    kernel.make(MAP, 10);
+  void warnsAboutANearlyFullMap() {
+    kernel.createMap(MAP, 10);
     startWith(8);
-    looked();
+    awaitTwoPolls();
     assertThat(warnings()).isEmpty();
 
-    come(8);
+    addClient(8);
     await().until(() -> warnings().anyMatch("nft-map-full"::equals));
   }
 
   @Test
-  void changesThatWereDroppedAreToldWhenThereIsRoom() {
+  void resyncReportsDroppedChanges() {
     startWith(3);
     long before = source.status().events();
-    intake.full(true);
+    intake.setFull(true);
     kernel.remove(MAP, client(0));
-    come(3);
+    addClient(3);
     await().until(() -> source.status().events() > before);
-    intake.full(false);
+    intake.setFull(false);
     source.resync();
 
     await().until(() -> intake.table().get(key(3)) != null && intake.table().get(key(0)) == null);
-    assertThat(held()).isEqualTo(3);
+    assertThat(replicatedCount()).isEqualTo(3);
   }
 
   /** It expired while nobody led, or came too late to be written. */
   @Test
-  void aRecordWhoseTimeIsOverGoesUnlessItsElementIsThere() {
-    long overMs = System.currentTimeMillis() - OutlivedRecords.GRACE_MS - 1_000;
+  void expiredRecordIsDeletedUnlessItsElementExists() {
+    long overMs = System.currentTimeMillis() - NftExpirySweep.GRACE_MS - 1_000;
     for (int i = 0; i < 2; i++) {
       Element element = new Element(client(i), ONE, 0, overMs);
       intake.apply(
           new Mutation.Put(NftEntry.of(kernel.shape(MAP), element, overMs - 1_000).toRecord()));
     }
-    come(1);
-    come(2);
+    addClient(1);
+    addClient(2);
     source.start(intake);
 
     await().until(() -> intake.table().get(key(0)) == null);
-    assertThat(held()).isEqualTo(2);
+    assertThat(replicatedCount()).isEqualTo(2);
   }
 }

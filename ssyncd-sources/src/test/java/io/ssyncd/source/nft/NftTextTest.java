@@ -16,11 +16,11 @@ class NftTextTest {
   private static final MapShape MAP =
       new MapShape("ip t m", "1.1", ADDRESS, ADDRESS, 0, 0, Optional.empty());
 
-  private final ElementText text = new ElementText(MAP);
+  private final NftElementSyntax text = new NftElementSyntax(MAP);
   private final List<Element> found = new ArrayList<>();
 
   @Test
-  void elementsBeginAndEndWhereTheListDoes() throws Exception {
+  void parsesOnlyElementsInsideTheElementList() throws Exception {
     for (String line :
         List.of(
             "table ip t {",
@@ -30,7 +30,7 @@ class NftTextTest {
             "\t\t\t     1.1.1.2 comment \"}, 3 : 4\" : 2.2.2.3, * : 2.2.2.4 }",
             "\t}",
             "}")) {
-      text.read(line, 1_000, found::add);
+      text.parseLine(line, 1_000, found::add);
     }
     assertThat(found)
         .containsExactly(
@@ -39,10 +39,12 @@ class NftTextTest {
   }
 
   @Test
-  void whatIsNoAddressIsNamed() {
+  void rejectsElementsWithAnInvalidAddress() {
     for (String element : List.of("gateway : 1.1.1.1", "1.1.1.1", "1.1.1.1 :", "1.1.1.1 : ::1")) {
       assertThatThrownBy(
-              () -> new ElementText(MAP).read("\t\telements = { " + element + " }", 0, found::add))
+              () ->
+                  new NftElementSyntax(MAP)
+                      .parseLine("\t\telements = { " + element + " }", 0, found::add))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("type ipv4_addr: [private] ");
     }
@@ -50,10 +52,10 @@ class NftTextTest {
   }
 
   @Test
-  void linesThatAreNoDeclarationsAreNone() {
-    DeclarationText declarations = new DeclarationText();
+  void ignoresLinesOutsideATableDeclaration() {
+    NftDeclarationParser declarations = new NftDeclarationParser();
     for (String line : List.of("", "\t}", "\tmap m {", "\t\ttype ipv4_addr", "}", "# handle 7")) {
-      declarations.take(line);
+      declarations.parseLine(line);
     }
     assertThat(declarations.shapes()).isEmpty();
   }

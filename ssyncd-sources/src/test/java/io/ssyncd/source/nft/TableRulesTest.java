@@ -12,10 +12,10 @@ import org.junit.jupiter.api.Test;
 class TableRulesTest {
   @Test
   void netlinkAndTheNftProgramFindTheSameActiveRules() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
         NftMaps netlink = host.call(NetlinkMaps::new);
-        NftMaps program = new ProgramMaps(List.of("ip", "netns", "exec", host.name()))) {
+        NftMaps program = new NftProgramMaps(List.of("ip", "netns", "exec", host.name()))) {
       host.run(
           "nft",
           """

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.session.Bytes;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Root in an unprivileged container may use nftables, but may not force socket buffer sizes. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#allowed")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Tag("long")
 class UserNamespaceTest {
   private static final int NFNLGRP_NFTABLES = 7;
@@ -26,12 +26,12 @@ class UserNamespaceTest {
     private Container() {}
 
     public static void main(String... args) throws Exception {
-      try (Netlink events = new Netlink();
+      try (NetlinkSocket events = new NetlinkSocket();
           NftMaps maps = new NetlinkMaps()) {
-        events.join(NFNLGRP_NFTABLES, 4 * 1024 * 1024);
+        events.joinGroup(NFNLGRP_NFTABLES, 4 * 1024 * 1024);
         String rules =
             "add table ip shop; add map ip shop clients { type ipv4_addr : mark; timeout 2m; }";
-        Command.run(List.of("nft", rules)).ok();
+        ExternalCommand.run(List.of("nft", rules)).assertSuccess();
         assertThat(events.awaitEvents().next()).as("the change of rules is reported").isTrue();
 
         MapShape map = maps.find("ip shop clients").orElseThrow();
@@ -49,13 +49,15 @@ class UserNamespaceTest {
 
   @Test
   void receivesEventsAndWritesALargeBatch() {
-    assumeTrue(Command.run(List.of("unshare", "-Urn", "true")).exit() == 0, "user namespaces");
+    assumeTrue(
+        ExternalCommand.run(List.of("unshare", "-Urn", "true")).exit() == 0, "user namespaces");
     String java = ProcessHandle.current().info().command().orElseThrow();
     String classPath = System.getProperty("java.class.path");
 
-    Command.Result result =
-        Command.run(List.of("unshare", "-Urn", java, "-cp", classPath, Container.class.getName()));
+    ExternalCommand.Result result =
+        ExternalCommand.run(
+            List.of("unshare", "-Urn", java, "-cp", classPath, Container.class.getName()));
 
-    assertThat(result.ok().out()).isEqualTo(ELEMENTS + "\n");
+    assertThat(result.assertSuccess().out()).isEqualTo(ELEMENTS + "\n");
   }
 }

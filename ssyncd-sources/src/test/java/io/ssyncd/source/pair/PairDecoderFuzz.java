@@ -2,8 +2,8 @@ package io.ssyncd.source.pair;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.ssyncd.session.HttpKey;
-import io.ssyncd.testkit.OldMaster;
-import io.ssyncd.testkit.Vectors;
+import io.ssyncd.testkit.LegacyMasterSimulator;
+import io.ssyncd.testkit.ProtocolCaptures;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -19,29 +19,29 @@ import org.junit.jupiter.params.provider.MethodSource;
 class PairDecoderFuzz {
   static Stream<byte[]> captures() {
     return Stream.of(
-        Vectors.bytes("50"),
-        Vectors.bytes("51"),
-        OldMaster.recent(1, "T1", "10.0.0.1", 64, 2, 5, 6, 4),
-        OldMaster.recent(2, "T1", "10.0.0.1", 0, 0));
+        ProtocolCaptures.bytes("50"),
+        ProtocolCaptures.bytes("51"),
+        LegacyMasterSimulator.recentFrame(1, "T1", "10.0.0.1", 64, 2, 5, 6, 4),
+        LegacyMasterSimulator.recentFrame(2, "T1", "10.0.0.1", 0, 0));
   }
 
   @MethodSource("captures")
   @FuzzTest(maxDuration = "5s")
-  void anyStream(byte[] stream) {
+  void decodesAnyStreamIndependentlyOfFragmentation(byte[] stream) {
     PairFrames.Decoded whole = PairFrames.decode(stream);
     Random random = new Random(Arrays.hashCode(stream));
     int[] cuts = random.ints(random.nextInt(8), 0, stream.length + 1).sorted().toArray();
     check(
         PairFrames.decode(stream, cuts).equals(whole),
         "differs when cut at " + Arrays.toString(cuts));
-    check(PairFrames.singly(stream).equals(whole), "differs byte by byte");
+    check(PairFrames.decodeByteByByte(stream).equals(whole), "differs byte by byte");
     if (whole.fault().isEmpty()) {
       check(whole.offset() + whole.incomplete() == stream.length, "bytes are lost");
     }
-    whole.frames().forEach(PairDecoderFuzz::whatWasReadCanBeSent);
+    whole.frames().forEach(PairDecoderFuzz::checkFrameRoundTrip);
   }
 
-  private static void whatWasReadCanBeSent(PairFrame frame) {
+  private static void checkFrameRoundTrip(PairFrame frame) {
     ByteBuffer to = ByteBuffer.allocate(PairEncoder.MAX_FRAME);
     if (frame instanceof PairFrame.Session session
         && PairEncoder.refusal(session.session()).isEmpty()) {

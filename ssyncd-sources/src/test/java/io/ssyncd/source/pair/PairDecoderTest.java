@@ -6,8 +6,8 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.RecentKey;
-import io.ssyncd.testkit.OldMaster;
-import io.ssyncd.testkit.Vectors;
+import io.ssyncd.testkit.LegacyMasterSimulator;
+import io.ssyncd.testkit.ProtocolCaptures;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -31,7 +31,7 @@ class PairDecoderTest {
   }
 
   @Test
-  void theCapturedMasterIsUnderstood() {
+  void decodesCapturedLegacyMasterFrames() {
     long seconds = 0x6b010930L;
     HttpSession used = new HttpSession(ALPHA.key(), 1, ALPHA.address(), (seconds + 9) * 1000);
     List<PairFrame> expected =
@@ -40,63 +40,67 @@ class PairDecoderTest {
             new PairFrame.Session(ALPHA, true),
             new PairFrame.Session(used, false),
             new PairFrame.SessionGone(ALPHA.key()));
-    assertThat(PairFrames.decode(Vectors.bytes("51")).frames()).isEqualTo(expected);
-    assertThat(PairFrames.singly(Vectors.bytes("51")).frames()).isEqualTo(expected);
+    assertThat(PairFrames.decode(ProtocolCaptures.bytes("51")).frames()).isEqualTo(expected);
+    assertThat(PairFrames.decodeByteByByte(ProtocolCaptures.bytes("51")).frames())
+        .isEqualTo(expected);
   }
 
   @Test
-  void ourHelloIsTheCapturedOne() {
+  void syncRequestMatchesTheCapturedBytes() {
     ByteBuffer hello = ByteBuffer.allocate(PairEncoder.MAX_FRAME);
     PairEncoder.syncRequest(hello);
-    assertThat(Arrays.copyOf(hello.array(), hello.position())).isEqualTo(Vectors.bytes("50"));
-    assertThat(PairFrames.decode(Vectors.bytes("50")).frames())
+    assertThat(Arrays.copyOf(hello.array(), hello.position()))
+        .isEqualTo(ProtocolCaptures.bytes("50"));
+    assertThat(PairFrames.decode(ProtocolCaptures.bytes("50")).frames())
         .containsExactly(new PairFrame.SyncRequest());
   }
 
   @Test
-  void theDoubleOfTheOldMasterAndOurEncoderSendTheCapturedBytes() {
-    byte[] captured = Arrays.copyOfRange(Vectors.bytes("51"), 22, 66);
-    assertThat(OldMaster.http(2, "f1", 0, 0, 1, "alpha", "10.0.0.1", 0x6b010930L))
+  void legacyMasterSimulatorAndEncoderProduceTheCapturedBytes() {
+    byte[] captured = Arrays.copyOfRange(ProtocolCaptures.bytes("51"), 22, 66);
+    assertThat(
+            LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "alpha", "10.0.0.1", 0x6b010930L))
         .isEqualTo(captured);
     ByteBuffer ours = ByteBuffer.allocate(PairEncoder.MAX_FRAME);
     PairEncoder.session(ALPHA, ours);
     PairEncoder.sessionGone(ALPHA.key(), ours);
-    byte[] expected = joined(captured, OldMaster.http(3, "f1", 0, 0, 0, "alpha", null, 0));
+    byte[] expected =
+        joined(captured, LegacyMasterSimulator.sessionFrame(3, "f1", 0, 0, 0, "alpha", null, 0));
     assertThat(Arrays.copyOf(ours.array(), ours.position())).isEqualTo(expected);
   }
 
   @Test
-  void entriesComeWithTheirRingsAndNamesWithoutTheNulTheyCount() {
+  void decodesRecentEntriesWithTimestampRingsAndNulTerminatedNames() {
     RecentKey key =
         new RecentKey("_f_0x200_sessions", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 9));
     byte[] stream =
         joined(
-            OldMaster.recent(1, key.table(), "10.0.0.9", 63, 1, 7, 5, 6),
-            OldMaster.recent(2, key.table(), "10.0.0.9", 0, 0));
-    assertThat(PairFrames.singly(stream).frames())
+            LegacyMasterSimulator.recentFrame(1, key.table(), "10.0.0.9", 63, 1, 7, 5, 6),
+            LegacyMasterSimulator.recentFrame(2, key.table(), "10.0.0.9", 0, 0));
+    assertThat(PairFrames.decodeByteByByte(stream).frames())
         .containsExactly(new PairFrame.Entry(key, 63, 1, 7, 5, 6), new PairFrame.EntryGone(key));
   }
 
   @Test
-  void aFrameWhoseFieldsMakeNoSenseCostsThatFrameAlone() {
-    byte[] good = OldMaster.http(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
-    byte[] cut = OldMaster.http(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
+  void frameWithInvalidFieldsIsRejectedAndDecodingContinues() {
+    byte[] good = LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
+    byte[] cut = LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
     cut[21] = (byte) 200; // the key's length
-    byte[] family = OldMaster.recent(1, "T", "1.2.3.4", 1, 1, 1);
+    byte[] family = LegacyMasterSimulator.recentFrame(1, "T", "1.2.3.4", 1, 1, 1);
     family[6] = 2;
     byte[] stream =
         joined(
-            OldMaster.http(2, "f1", 0, 0, 1, "", "10.0.0.1", 1),
-            OldMaster.http(2, "", 0, 0, 1, "k", "10.0.0.1", 1),
-            OldMaster.http(2, "a/b", 0, 0, 1, "k", "10.0.0.1", 1),
-            OldMaster.http(2, "f1", 0, 0, 1, "k", "", 1),
-            OldMaster.http(2, "f1", 0, 0, 1, "k\0k", "10.0.0.1", 1),
-            OldMaster.http(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1L << 33),
+            LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "", "10.0.0.1", 1),
+            LegacyMasterSimulator.sessionFrame(2, "", 0, 0, 1, "k", "10.0.0.1", 1),
+            LegacyMasterSimulator.sessionFrame(2, "a/b", 0, 0, 1, "k", "10.0.0.1", 1),
+            LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "", 1),
+            LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k\0k", "10.0.0.1", 1),
+            LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1L << 33),
             cut,
-            OldMaster.recent(1, "T", "1.2.3.4", 1, 1),
+            LegacyMasterSimulator.recentFrame(1, "T", "1.2.3.4", 1, 1),
             family,
             good);
-    PairFrames.Decoded decoded = PairFrames.singly(stream);
+    PairFrames.Decoded decoded = PairFrames.decodeByteByByte(stream);
     assertThat(decoded.fault()).isEmpty();
     assertThat(decoded.frames().subList(0, 9))
         .extracting(frame -> ((PairFrame.Refused) frame).reason())
@@ -115,19 +119,19 @@ class PairDecoderTest {
   }
 
   @Test
-  void aFrameThatIsTooLongIsPassedOverAsItComes() {
+  void oversizedFrameIsSkipped() {
     byte[] huge = new byte[60_000];
     System.arraycopy(new byte[] {(byte) 0xef, (byte) 0xab, 6, 0x60, (byte) 0xea}, 0, huge, 0, 5);
-    byte[] good = OldMaster.http(3, "f1", 0, 0, 0, "k", null, 0);
-    PairFrames.Decoded decoded = PairFrames.singly(joined(huge, good));
+    byte[] good = LegacyMasterSimulator.sessionFrame(3, "f1", 0, 0, 0, "k", null, 0);
+    PairFrames.Decoded decoded = PairFrames.decodeByteByByte(joined(huge, good));
     assertThat(decoded.frames()).hasSize(2);
     assertThat(decoded.frames().get(0)).isEqualTo(new PairFrame.Refused(6, "too-long", 0));
     assertThat(decoded.frames().get(1)).isInstanceOf(PairFrame.SessionGone.class);
   }
 
   @Test
-  void aStreamOutOfStepIsNamedWithItsPlace() {
-    byte[] good = OldMaster.http(3, "f1", 0, 0, 0, "k", null, 0);
+  void framingErrorIsReportedWithItsOffset() {
+    byte[] good = LegacyMasterSimulator.sessionFrame(3, "f1", 0, 0, 0, "k", null, 0);
     assertThat(PairFrames.decode(joined(good, Bytes.utf8("HTTP/1.1 400").toArray())).fault())
         .contains("byte " + good.length + " ", "ef ab");
     assertThat(PairFrames.decode(new byte[] {(byte) 0xef, (byte) 0xab, 99, 0, 0}).fault())

@@ -31,7 +31,7 @@ final class PairFrames {
   }
 
   /** Byte by byte. */
-  static Decoded singly(byte[] stream) {
+  static Decoded decodeByteByByte(byte[] stream) {
     int[] cuts = new int[stream.length];
     for (int i = 0; i < cuts.length; i++) {
       cuts[i] = i;

@@ -11,7 +11,7 @@ class PollScheduleTest {
   private final PollSchedule schedule = new PollSchedule(Duration.ofMillis(200));
 
   private void quiet(String table, long costNanos) {
-    for (int i = 0; i <= PollSchedule.QUIET_LOOKS; i++) {
+    for (int i = 0; i <= PollSchedule.QUIET_SCANS; i++) {
       schedule.read(table, 0, costNanos, false);
     }
   }
@@ -29,7 +29,7 @@ class PollScheduleTest {
 
   /** Eighty wake-ups a second for a hundred tables cost as much as a sixth of the reading. */
   @Test
-  void tablesThatAreDueSoonAfterEachOtherAreReadInOneGo() {
+  void tablesDueAtSimilarTimesAreReadTogether() {
     quiet("A", 100_000);
     quiet("B", 100_000);
     schedule.read("B", 20 * MS, 100_000, false);
@@ -41,14 +41,14 @@ class PollScheduleTest {
   }
 
   @Test
-  void aHintWaitsForNoOtherTable() {
+  void hintIsNotDelayedToBatchTables() {
     quiet("A", 100_000);
     schedule.hint(5 * MS);
     assertThat(schedule.idle(Set.of("A"), 5 * MS, 1000 * MS)).isEqualTo(10 * MS);
   }
 
   @Test
-  void nothingIsIdleForLongerThanItIsTold() {
+  void idleTimeNeverExceedsTheGivenMaximum() {
     quiet("A", 100_000);
     assertThat(schedule.idle(Set.of("A"), 0, 150 * MS)).isEqualTo(150 * MS);
     assertThat(schedule.idle(Set.of(), 0, 150 * MS)).isEqualTo(150 * MS);
@@ -63,7 +63,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void oneSlowLookIsNoMeasure() {
+  void oneSlowPollDoesNotSlowLaterPolls() {
     schedule.read("T", 0, 200 * MS, false);
     assertThat(schedule.due("T", 0)).isEqualTo(1000 * MS);
     schedule.read("T", 0, 100_000, false);
@@ -72,13 +72,13 @@ class PollScheduleTest {
 
   /** A table of 100,000 rows was read four times in a row before it counted as dear. */
   @Test
-  void aTableThatIsVeryDearFromTheFirstLookOnIsNotReadAgainAtOnce() {
+  void tableWithAVeryExpensiveFirstPollIsNotReadAgainImmediately() {
     schedule.read("T", 0, 3_000 * MS, false);
     assertThat(schedule.due("T", 0)).isEqualTo(15_000 * MS);
   }
 
   @Test
-  void aDearTableIsReadSeldomAndTheOthersAreNot() {
+  void onlyExpensiveTablesArePolledLessOften() {
     quiet("small", 100_000);
     quiet("large", 300 * MS);
     quiet("small", 100_000);
@@ -99,7 +99,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void aHintBringsACheapTableForwardAndADearOneNot() {
+  void hintAdvancesThePollOfCheapTablesOnly() {
     quiet("small", 20_000);
     quiet("large", 300 * MS);
     long large = schedule.due("large", 0);
@@ -113,7 +113,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void aHintThatComesLateIsAnsweredAtOnce() {
+  void hintLongAfterTheLastPollTriggersAnImmediatePoll() {
     quiet("T", 20_000);
     schedule.hint(70 * MS);
     assertThat(schedule.due("T", 70 * MS)).isEqualTo(70 * MS);
@@ -124,7 +124,7 @@ class PollScheduleTest {
    * between: hints came to nothing.
    */
   @Test
-  void aHintAfterAWhileIsAnsweredAtOnceHoweverManyTablesThereAre() {
+  void hintTriggersAnImmediatePollEvenWithManyTables() {
     for (int i = 0; i < 100; i++) {
       quiet("T" + i, 100_000);
     }
@@ -139,7 +139,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void aTableThatIsBeingWrittenIsLookedAtSoonAndNotAfterALongInterval() {
+  void tableBeingWrittenIsPolledSoonDespiteALongInterval() {
     PollSchedule seldom = new PollSchedule(Duration.ofSeconds(10));
     seldom.read("T", 0, 20_000, false);
     seldom.busy("T", 0);
@@ -147,7 +147,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void theDearestTableSetsThePace() {
+  void paceReportsTheMostExpensiveTable() {
     quiet("small", 20_000);
     quiet("large", 300 * MS);
     assertThat(schedule.pace()).isEqualTo(new PollSchedule.Pace(300 * MS, 10_000 * MS));
@@ -158,7 +158,7 @@ class PollScheduleTest {
 
   /** Time goes on in this test by what the looks and the pauses take. */
   @Test
-  void hintsWithoutEndTakeNoMoreThanTheirShareBesides() {
+  void continuousHintsStayWithinTheirCpuShare() {
     long cost = 50_000;
     int tables = 100;
     long now = 0;
@@ -183,7 +183,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void whatIsGoneIsForgotten() {
+  void forgetsRemovedTables() {
     quiet("T", 10_000 * MS);
     schedule.retain(Set.of());
     assertThat(schedule.due("T", 5)).isEqualTo(5);

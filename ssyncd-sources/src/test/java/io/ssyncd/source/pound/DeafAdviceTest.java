@@ -37,13 +37,13 @@ class DeafAdviceTest {
   /** {@code kill -9 0} would kill the operator's own process group. */
   @Test
   void namesNoPidOfAnotherPidNamespace() {
-    Warning warning = LinkHealth.deaf(SOCKET, new PeerProcess(0, 1));
+    Warning warning = PoundLinkHealth.noEventsWarning(SOCKET, new PeerProcess(0, 1));
 
     assertThat(warning.fields()).isEmpty();
     assertThat(warning.text()).contains("Restart this Pound").doesNotContain("kill");
   }
 
   private static Warning deaf(long pid) {
-    return LinkHealth.deaf(SOCKET, PeerProcess.running(pid).orElseThrow());
+    return PoundLinkHealth.noEventsWarning(SOCKET, PeerProcess.findRunning(pid).orElseThrow());
   }
 }

@@ -96,7 +96,7 @@ class FarmConfigFaultsTest {
         "Include \".\" | 1: DIR/. is not a regular file",
         "IncludeDir \"absent\" | 1: DIR/absent cannot be read: no such file or directory",
       })
-  void aFaultIsNamedWithFileAndLine(String lines, String what) throws Exception {
+  void syntaxErrorIsReportedWithFileAndLine(String lines, String what) throws Exception {
     Path bad = file("bad.cfg", lines.replace(';', '\n'));
 
     assertThatThrownBy(() -> FarmConfig.read(bad))
@@ -105,7 +105,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void aFaultOfAnIncludedFileIsNamedWithThatFile() throws Exception {
+  void errorInAnIncludedFileNamesThatFile() throws Exception {
     Path included = file("inc.cfg", "\n\nPort x\n");
     Path main = file("main.cfg", "ListenHTTP\nInclude \"inc.cfg\"\n");
 
@@ -114,7 +114,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void aFileThatCannotBeReadIsNamed() throws Exception {
+  void reportsAnUnreadableFile() throws Exception {
     Path absent = dir.resolve("absent.cfg");
 
     assertThatThrownBy(() -> FarmConfig.read(absent))
@@ -136,8 +136,8 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void aLineThatPoundWouldTakeForTwoIsRefused() throws Exception {
-    String longest = "# " + "x".repeat(ConfigLines.MAX_LINE_BYTES - 2);
+  void rejectsALineThatPoundWouldSplit() throws Exception {
+    String longest = "# " + "x".repeat(PoundConfigLineReader.MAX_LINE_BYTES - 2);
     assertThat(FarmConfig.read(file("good.cfg", longest + "\n" + longest)).listeners()).isEmpty();
     Path bad = file("bad.cfg", "\n" + longest + "x\n");
 
@@ -147,7 +147,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void aNulIsNamed() throws Exception {
+  void rejectsANulByte() throws Exception {
     Path bad = file("bad.cfg", "Name f1\nAddress \0\n");
 
     assertThatThrownBy(() -> FarmConfig.read(bad))
@@ -157,7 +157,7 @@ class FarmConfigFaultsTest {
 
   /** An editor shows the same as of a clean file; Pound reads something else. */
   @Test
-  void whatAnEditorHidesIsNamed() throws Exception {
+  void rejectsUtf16ByteOrderMarksAndCarriageReturnLineEndings() throws Exception {
     String text = "Name f1\nDaemon 0\n";
     byte[] unicode = text.getBytes(StandardCharsets.UTF_16);
     Path wide = Files.write(dir.resolve("utf16.cfg"), unicode);
@@ -175,9 +175,9 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void fileAndLengthsAreBounded() throws Exception {
-    Path big = file("big.cfg", "#\n".repeat(ConfigLines.MAX_FILE_BYTES / 2) + "\n");
-    file("part.inc", "#\n".repeat(ConfigLines.MAX_FILE_BYTES / 2));
+  void limitsFileSizeAndTotalIncludedSize() throws Exception {
+    Path big = file("big.cfg", "#\n".repeat(PoundConfigLineReader.MAX_FILE_BYTES / 2) + "\n");
+    file("part.inc", "#\n".repeat(PoundConfigLineReader.MAX_FILE_BYTES / 2));
     Path parts = file("parts.cfg", "Include \"part.inc\"\n".repeat(4));
 
     assertThatThrownBy(() -> FarmConfig.read(big))
@@ -196,9 +196,9 @@ class FarmConfigFaultsTest {
   void includesAreBounded() throws Exception {
     Path itself = file("itself.cfg", "Include \"itself.cfg\"\n");
     file("empty.inc", "");
-    Path many = file("many.cfg", "Include \"empty.inc\"\n".repeat(ConfigLines.MAX_FILES));
+    Path many = file("many.cfg", "Include \"empty.inc\"\n".repeat(PoundConfigLineReader.MAX_FILES));
     Files.createDirectory(dir.resolve("d"));
-    for (int i = 0; i <= ConfigLines.MAX_DIRECTORY_FILES; i++) {
+    for (int i = 0; i <= PoundConfigLineReader.MAX_DIRECTORY_FILES; i++) {
       file("d/" + i + ".cfg", "");
     }
     Path directory = file("directory.cfg", "IncludeDir \"d\"\n");

@@ -63,7 +63,7 @@ class FarmConfigFuzz {
 
   @MethodSource("files")
   @FuzzTest(maxDuration = "5s")
-  void anyFile(byte[] content) throws IOException {
+  void parsesAnyFileOrReportsAnError(byte[] content) throws IOException {
     String text = new String(content, StandardCharsets.ISO_8859_1);
     boolean includes = text.toLowerCase(Locale.ROOT).contains("include");
     if (includes) {
@@ -85,7 +85,7 @@ class FarmConfigFuzz {
       check(parted.map(FarmConfig::digest).equals(whole.map(FarmConfig::digest)), "digest");
       check(parted.map(FarmConfig::listeners).equals(whole.map(FarmConfig::listeners)), "ids");
     }
-    whole.ifPresent(FarmConfigFuzz::whatMayBeWrittenHasAPlace);
+    whole.ifPresent(FarmConfigFuzz::checkAcceptedSessionsHaveABackend);
   }
 
   private Optional<FarmConfig> read(String text) throws IOException {
@@ -98,7 +98,7 @@ class FarmConfigFuzz {
     }
   }
 
-  private static void whatMayBeWrittenHasAPlace(FarmConfig config) {
+  private static void checkAcceptedSessionsHaveABackend(FarmConfig config) {
     for (int listener = 0; listener < 3; listener++) {
       for (int service = 0; service < 3; service++) {
         for (int backend = 0; backend < 3; backend++) {

@@ -32,7 +32,7 @@ class FarmConfigTest {
   @TempDir Path dir;
 
   @Test
-  void positionsAreTheIdsOfFrames() throws Exception {
+  void parsesListenersServicesAndBackendsInPoundsIdOrder() throws Exception {
     // As poundctl lists them, of a Pound 2.8a.15 that runs with this file.
     assertThat(described(shop()))
         .isEqualTo(
@@ -136,7 +136,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void aTtlIsKnownWhereSessionsAreKept() throws Exception {
+  void onlyServicesWithStickySessionsHaveATtl() throws Exception {
     FarmConfig shop = shop();
 
     assertThat(shop.ttl(new HttpKey("shop", 0, 0, KEY))).contains(Duration.ofSeconds(300));
@@ -148,7 +148,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void aKeyThatPoundWouldCutIsRefused() throws Exception {
+  void rejectsAKeyThatPoundWouldTruncate() throws Exception {
     for (Bytes key : new Bytes[] {Bytes.utf8("k".repeat(255)), Bytes.utf8("a\0b")}) {
       HttpSession session =
           new HttpSession(new HttpKey("shop", 0, 0, key), 0, Bytes.utf8("127.0.0.1"), NOW);
@@ -158,7 +158,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void timesOfAnyRangeAreCompared() throws Exception {
+  void expiryCheckHandlesExtremeTimestamps() throws Exception {
     for (long lastAccessMs : new long[] {Long.MIN_VALUE, 0, Long.MAX_VALUE}) {
       HttpSession session =
           new HttpSession(new HttpKey("shop", 0, 0, KEY), 0, Bytes.utf8("127.0.0.1"), lastAccessMs);
@@ -168,7 +168,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void theUserOfItsWorkerIsKnown() throws Exception {
+  void parsesTheUserDirective() throws Exception {
     Path named = file("user.cfg", "User \"nobody\"\nName f1\n");
     assertThat(FarmConfig.read(named).user()).isEqualTo("nobody");
     assertThat(FarmConfig.read(file("none.cfg", "Name f1\n")).user()).isEmpty();
@@ -191,7 +191,7 @@ class FarmConfigTest {
   /** Pound counts all that follows to the name: so its socket is called, and the stand-in's. */
   @ParameterizedTest
   @ValueSource(strings = {"f1 ", "f1 \t ", "\"f1\"", "\"f1\"  "})
-  void blanksAndQuotesAroundANameAreOfThatFarmAllTheSame(String name) throws Exception {
+  void farmNameMatchesDespiteTrailingBlanksOrQuotes(String name) throws Exception {
     Path file = file("f1.cfg", "\tNAME  " + name + "\r\nDaemon 0\r\n");
 
     assertThat(FarmConfig.read(file, "f1").name()).isEqualTo(name);
@@ -199,7 +199,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void aCommentBehindANameIsNamedAsTheCause() throws Exception {
+  void nameMismatchErrorMentionsATrailingComment() throws Exception {
     Path file = file("f1.cfg", "Name f1 # shop\n");
 
     assertThatThrownBy(() -> FarmConfig.read(file, "f1"))
@@ -207,7 +207,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void includedFilesStandInTheirPlace() throws Exception {
+  void includedFilesAreExpandedInPlace() throws Exception {
     FarmConfig older = FarmConfig.read(resource("older/farm.cfg"), "older");
 
     assertThat(described(older))
@@ -244,7 +244,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void theDigestIsOfWhatIsSaidNotOfHow() throws Exception {
+  void digestIgnoresFormattingCommentsAndIncludes() throws Exception {
     String text = Files.readString(resource("shop.cfg"));
     String digest = FarmConfig.read(file("a.cfg", text)).digest();
     int half = text.indexOf("ListenHTTPS");
@@ -298,7 +298,7 @@ class FarmConfigTest {
         "Port 18183;Disabled 1|Port 18183|false",
         "Redirect 302 \"http://elsewhere.example\"||false",
       })
-  void onlyWhatMattersToSessionsTellsMembersApart(String line, String other, boolean same)
+  void digestCoversOnlySettingsThatAffectSessions(String line, String other, boolean same)
       throws Exception {
     String text = Files.readString(resource("shop.cfg")).replaceAll("(?m)^\t+", "");
     String here = line.replace(';', '\n');
@@ -312,7 +312,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void whatPoundDoesNotKnowIsPassedOverAndNamed() throws Exception {
+  void unknownDirectivesAreSkippedAndListed() throws Exception {
     String text =
         "Frobnicate 1\nListenHTTP\nAddress 10.0.0.1\nPort 80\nshine \"End\"\nService\nEnd\nEnd\n";
     Path file = file("new.cfg", text);
@@ -335,7 +335,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void namesAreTakenForUtf8() throws Exception {
+  void namesAreDecodedAsUtf8() throws Exception {
     FarmConfig config =
         FarmConfig.read(file("ü.cfg", "Include \"é.inc\"\n", "é.inc", "Name frühling\n"));
 

@@ -2,7 +2,7 @@ package io.ssyncd.source.pound;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.testkit.Vectors;
+import io.ssyncd.testkit.ProtocolCaptures;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -16,31 +16,33 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class FrameDecoderFuzz {
   static Stream<byte[]> captures() {
-    return Vectors.NAMES.stream().map(Vectors::bytes);
+    return ProtocolCaptures.NAMES.stream().map(ProtocolCaptures::bytes);
   }
 
   @MethodSource("captures")
   @FuzzTest(maxDuration = "5s")
-  void anyStream(byte[] stream) {
+  void decodesAnyStreamIndependentlyOfFragmentation(byte[] stream) {
     Frames.Decoded whole = Frames.decode(stream);
     Random random = new Random(Arrays.hashCode(stream));
     int[] cuts = random.ints(random.nextInt(8), 0, stream.length + 1).sorted().toArray();
 
     check(
         Frames.decode(stream, cuts).equals(whole), "differs when cut at " + Arrays.toString(cuts));
-    check(Frames.decode(stream, Frames.everywhere(stream)).equals(whole), "differs byte by byte");
+    check(
+        Frames.decode(stream, Frames.cutsAfterEveryByte(stream)).equals(whole),
+        "differs byte by byte");
     if (whole.fault().isEmpty()) {
       check(whole.offset() + whole.incomplete() == stream.length, "bytes are lost");
       check(whole.incomplete() < FrameEncoder.MAX_FRAME, "more than a frame is held");
     }
     for (Frame frame : whole.frames()) {
       if (frame instanceof Frame.Add add) {
-        whatWasReadCanBeWritten(add.session());
+        checkSessionRoundTrip(add.session());
       }
     }
   }
 
-  private static void whatWasReadCanBeWritten(HttpSession session) {
+  private static void checkSessionRoundTrip(HttpSession session) {
     ByteBuffer written = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
     try {
       FrameEncoder.write(session, written);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.session.Bytes;
-import io.ssyncd.testkit.Vectors;
+import io.ssyncd.testkit.ProtocolCaptures;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -23,8 +23,9 @@ class FrameDecoderTest {
   }
 
   @Test
-  void everyCaptureIsEitherDecodedOrRefusedHere() {
-    List<String> numbers = Vectors.NAMES.stream().map(name -> name.substring(0, 2)).toList();
+  void everyCapturedStreamIsCoveredByATest() {
+    List<String> numbers =
+        ProtocolCaptures.NAMES.stream().map(name -> name.substring(0, 2)).toList();
     List<String> known = new ArrayList<>(Frames.CAPTURED.keySet());
     known.add("34"); // kills Pound: an empty key
     known.add("50"); // no frame of this protocol: the hello of the original's pair
@@ -34,8 +35,8 @@ class FrameDecoderTest {
 
   @ParameterizedTest
   @MethodSource("captures")
-  void aCaptureIsDecodedWhole(String capture) {
-    byte[] bytes = Vectors.bytes(capture);
+  void decodesACapturedStreamCompletely(String capture) {
+    byte[] bytes = ProtocolCaptures.bytes(capture);
 
     Frames.Decoded decoded = Frames.decode(bytes);
 
@@ -45,8 +46,8 @@ class FrameDecoderTest {
 
   @ParameterizedTest
   @MethodSource("captures")
-  void defect8_aFragmentedFrameIsDecodedWhereverItIsCut(String capture) {
-    byte[] bytes = Vectors.bytes(capture);
+  void decodesAFrameSplitAtAnyPosition(String capture) {
+    byte[] bytes = ProtocolCaptures.bytes(capture);
     Frames.Decoded whole = Frames.decode(bytes);
 
     for (int first = 0; first <= bytes.length; first++) {
@@ -59,18 +60,18 @@ class FrameDecoderTest {
         }
       }
     }
-    assertThat(Frames.decode(bytes, Frames.everywhere(bytes))).isEqualTo(whole);
+    assertThat(Frames.decode(bytes, Frames.cutsAfterEveryByte(bytes))).isEqualTo(whole);
   }
 
   @Test
-  void defect8_aLongStreamIsDecodedHoweverItIsCut() {
+  void decodesALongStreamSplitAtRandomPositions() {
     Random random = Seed.random();
     ByteArrayOutputStream stream = new ByteArrayOutputStream();
     List<Frame> expected = new ArrayList<>();
     List<String> names = captures().toList();
     for (int i = 0; i < 500; i++) {
       String capture = names.get(random.nextInt(names.size()));
-      stream.writeBytes(Vectors.bytes(capture));
+      stream.writeBytes(ProtocolCaptures.bytes(capture));
       expected.addAll(Frames.CAPTURED.get(capture));
     }
     byte[] bytes = stream.toByteArray();
@@ -86,9 +87,9 @@ class FrameDecoderTest {
   }
 
   @Test
-  void defect3_idsKeepAll32Bits() {
+  void idsKeepAll32Bits() {
     for (long id : new long[] {300, 0x1_0000, 0x7FFF_FFFFL, 0x8000_0000L, 0xFFFF_FFFFL}) {
-      byte[] bytes = Vectors.bytes("10");
+      byte[] bytes = ProtocolCaptures.bytes("10");
       for (int i = 0; i < 12; i++) {
         bytes[9 + i] = (byte) (id >> (8 * (i % 4)));
       }
@@ -104,9 +105,9 @@ class FrameDecoderTest {
   }
 
   @Test
-  void aFramesSizeMeansNothing() {
+  void ignoresTheFrameSizeField() {
     for (int size : new int[] {0, 5, 0x7F, 0x80, 0xFFFF}) {
-      byte[] bytes = Vectors.bytes("10");
+      byte[] bytes = ProtocolCaptures.bytes("10");
       bytes[3] = (byte) size;
       bytes[4] = (byte) (size >> 8);
 
@@ -115,8 +116,8 @@ class FrameDecoderTest {
   }
 
   @Test
-  void anUnfinishedFrameIsHeldAndCounted() {
-    byte[] bytes = Vectors.bytes("02");
+  void incompleteFrameIsBufferedAndCounted() {
+    byte[] bytes = ProtocolCaptures.bytes("02");
     byte[] cutOff = Arrays.copyOf(bytes, 60);
 
     Frames.Decoded decoded = Frames.decode(cutOff);
@@ -147,8 +148,8 @@ class FrameDecoderTest {
         "39 | 1    | has the invalid last-access time 6090198112",
         "42 | 0x80 | has the invalid last-access time 9223372038650006624",
       })
-  void whatPoundCannotHaveSentIsAFaultAtItsByte(int index, String value, String message) {
-    byte[] good = Vectors.bytes("10");
+  void invalidFrameIsReportedWithItsOffset(int index, String value, String message) {
+    byte[] good = ProtocolCaptures.bytes("10");
     byte[] bad = good.clone();
     bad[index] = (byte) (int) Integer.decode(value);
     byte[] stream = Arrays.copyOf(good, 3 * good.length);
@@ -160,16 +161,16 @@ class FrameDecoderTest {
     assertThat(decoded.fault()).isEqualTo("the frame at byte 43 " + message);
     assertThat(decoded.faultAt()).isEqualTo(43);
     assertThat(decoded.frames()).isEqualTo(Frames.CAPTURED.get("10"));
-    assertThat(Frames.decode(stream, Frames.everywhere(stream))).isEqualTo(decoded);
+    assertThat(Frames.decode(stream, Frames.cutsAfterEveryByte(stream))).isEqualTo(decoded);
     for (int cut = 0; cut <= stream.length; cut++) {
       assertThat(Frames.decode(stream, cut)).isEqualTo(decoded);
     }
   }
 
   @Test
-  void damagedCapturesGiveTheSameHoweverTheyAreCut() {
+  void corruptStreamsDecodeIndependentlyOfFragmentation() {
     Random random = Seed.random();
-    List<byte[]> captures = captures().map(Vectors::bytes).toList();
+    List<byte[]> captures = captures().map(ProtocolCaptures::bytes).toList();
     for (int round = 0; round < 20_000; round++) {
       byte[] bytes = captures.get(random.nextInt(captures.size())).clone();
       for (int flips = random.nextInt(4); flips >= 0; flips--) {
@@ -183,25 +184,26 @@ class FrameDecoderTest {
   }
 
   @Test
-  void aWriteOfAnEmptyKeyIsNoFrame() {
-    assertThat(Frames.decode(Vectors.bytes("34")).fault())
+  void rejectsAWriteFrameWithAnEmptyKey() {
+    assertThat(Frames.decode(ProtocolCaptures.bytes("34")).fault())
         .isEqualTo("the frame at byte 0 has an empty key");
   }
 
   @Test
-  void theHelloOfTheOriginalsPairIsNoFrame() {
-    assertThat(Frames.decode(Vectors.bytes("50")).fault())
+  void rejectsTheLegacyPairHandshake() {
+    assertThat(Frames.decode(ProtocolCaptures.bytes("50")).fault())
         .isEqualTo("the frame at byte 0 has the unknown type 8");
   }
 
   @Test
-  void aFaultEndsTheStreamForGood() {
+  void decoderStaysFailedAfterAMalformedFrame() {
     FrameDecoder decoder = new FrameDecoder(Frames.FARM);
     List<Frame> frames = new ArrayList<>();
 
     assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(new byte[] {1}), frames::add))
         .isInstanceOf(MalformedFrameException.class);
-    assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(Vectors.bytes("10")), frames::add))
+    assertThatThrownBy(
+            () -> decoder.feed(ByteBuffer.wrap(ProtocolCaptures.bytes("10")), frames::add))
         .isInstanceOfSatisfying(
             MalformedFrameException.class, e -> assertThat(e.offset()).isZero());
     assertThat(frames).isEmpty();
@@ -210,7 +212,7 @@ class FrameDecoderTest {
   @Test
   void aConsumerThatThrowsLosesItsOwnFrameOnly() throws Exception {
     FrameDecoder decoder = new FrameDecoder(Frames.FARM);
-    ByteBuffer in = ByteBuffer.wrap(Vectors.bytes("02"));
+    ByteBuffer in = ByteBuffer.wrap(ProtocolCaptures.bytes("02"));
     List<Frame> frames = new ArrayList<>();
 
     assertThatThrownBy(
@@ -228,7 +230,7 @@ class FrameDecoderTest {
 
   @Test
   void aDirectBufferIsReadAsAnyOther() throws Exception {
-    byte[] bytes = Vectors.bytes("28");
+    byte[] bytes = ProtocolCaptures.bytes("28");
     ByteBuffer direct = ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
     List<Frame> frames = new ArrayList<>();
 
@@ -239,7 +241,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void aNameThatNoFarmHasIsRefused() {
+  void rejectsAnInvalidFarmName() {
     assertThatThrownBy(() -> new FrameDecoder("f".repeat(27)))
         .isInstanceOf(IllegalArgumentException.class);
   }

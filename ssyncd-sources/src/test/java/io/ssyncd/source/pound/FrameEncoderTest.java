@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.testkit.Vectors;
+import io.ssyncd.testkit.ProtocolCaptures;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -17,23 +17,25 @@ import org.junit.jupiter.api.Test;
 
 class FrameEncoderTest {
   @Test
-  void aSyncRequestIsTheCapturedOne() {
+  void syncRequestMatchesTheCapturedBytes() {
     ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
     assertThat(FrameEncoder.syncRequest("f1", frame)).isEqualTo(9);
-    assertThat(written(frame)).isEqualTo(Vectors.bytes("01")).isEqualTo(Vectors.bytes("31"));
+    assertThat(written(frame))
+        .isEqualTo(ProtocolCaptures.bytes("01"))
+        .isEqualTo(ProtocolCaptures.bytes("31"));
   }
 
   @Test
-  void aWriteHasTheFormThatPoundTakes() {
+  void writeFrameMatchesTheCapturedBytes() {
     ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
     int length =
         FrameEncoder.write(session(3, Bytes.utf8("k1"), "127.0.0.1:18001", 0x6b010930L), frame);
     assertThat(length).isEqualTo(50);
-    assertThat(written(frame)).isEqualTo(Vectors.bytes("32"));
+    assertThat(written(frame)).isEqualTo(ProtocolCaptures.bytes("32"));
   }
 
   @Test
-  void whatKillsPoundOrIsCutCannotBeBuilt() {
+  void rejectsSessionsThatPoundWouldCrashOnOrTruncate() {
     ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
     Bytes tooLong = Bytes.utf8("k".repeat(255));
     for (HttpSession bad :
@@ -50,7 +52,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void whatIsWrittenIsRead() throws Exception {
+  void writeFramesSurviveEncodingAndDecoding() throws Exception {
     Random random = Seed.random();
     for (int round = 0; round < 5_000; round++) {
       byte[] key = new byte[1 + random.nextInt(FrameEncoder.MAX_KEY_BYTES)];
@@ -73,7 +75,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void defect3_idsKeepAll32Bits() throws Exception {
+  void idsKeepAll32Bits() throws Exception {
     for (long id : new long[] {300, 0x1_0000, Integer.MAX_VALUE}) {
       HttpSession session =
           new HttpSession(
@@ -87,7 +89,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void anIdThatPoundWouldTakeForZeroIsRefused() {
+  void rejectsAnIdThatPoundWouldReadAsZero() {
     long id = Integer.MAX_VALUE + 1L;
     Bytes key = Bytes.utf8("k");
     Bytes address = Bytes.utf8("10.0.0.1");
@@ -104,7 +106,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void aLastAccessThatPoundWouldTakeForNowIsOneSecond() throws Exception {
+  void lastAccessTimeIsAtLeastOneSecond() throws Exception {
     for (long lastAccessMs : new long[] {Long.MIN_VALUE, -1, 0, 999, 1000, 1999}) {
       HttpSession session =
           new HttpSession(
@@ -118,7 +120,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void theLongestFrameFitsAndItsSizeIsTrue() {
+  void longestFrameFitsAndHasACorrectSizeField() {
     HttpSession longest =
         new HttpSession(
             new HttpKey("f".repeat(26), 1, 2, Bytes.utf8("k".repeat(254))),
@@ -144,19 +146,19 @@ class FrameEncoderTest {
   }
 
   @Test
-  void theBuffersByteOrderDoesNotMatterAndStays() {
+  void encodingIgnoresAndPreservesTheBufferByteOrder() {
     for (ByteOrder order : List.of(ByteOrder.BIG_ENDIAN, ByteOrder.LITTLE_ENDIAN)) {
       ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME).order(order);
 
       FrameEncoder.write(session(3, Bytes.utf8("k1"), "127.0.0.1:18001", 0x6b010930L), frame);
 
-      assertThat(written(frame)).isEqualTo(Vectors.bytes("32"));
+      assertThat(written(frame)).isEqualTo(ProtocolCaptures.bytes("32"));
       assertThat(frame.order()).isEqualTo(order);
     }
   }
 
   @Test
-  void aNameThatNoFarmHasIsRefused() {
+  void rejectsAnInvalidFarmName() {
     ByteBuffer frame = ByteBuffer.allocate(1000);
     for (String farm : List.of("", "f".repeat(27), "a/b", "a\0b")) {
       assertThatThrownBy(() -> FrameEncoder.syncRequest(farm, frame))

@@ -104,7 +104,7 @@ final class Frames {
   }
 
   /** Cuts after each byte. */
-  static int[] everywhere(byte[] bytes) {
+  static int[] cutsAfterEveryByte(byte[] bytes) {
     int[] cuts = new int[Math.max(0, bytes.length - 1)];
     Arrays.setAll(cuts, i -> i + 1);
     return cuts;

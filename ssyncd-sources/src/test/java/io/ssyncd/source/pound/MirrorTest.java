@@ -20,14 +20,14 @@ class MirrorTest {
   }
 
   @Test
-  void whatADumpDidNotHaveIsOlderThanIt() {
+  void sessionsMissingFromADumpAreRemovedAsOlder() {
     mirror.put(session(0, "a"), 1);
     mirror.put(session(0, "b"), 1);
     mirror.put(session(0, "b"), 2);
     assertThat(mirror.get(session(0, "a").key(), dump(2))).isNull();
     assertThat(mirror.get(session(0, "b").key(), dump(2))).isNotNull();
     assertThat(mirror.size(dump(2))).isEqualTo(1);
-    assertThat(mirror.removeOlder(2, session -> true))
+    assertThat(mirror.removeIfNotSeenSince(2, session -> true))
         .extracting(Mirrored::session)
         .containsExactly(session(0, "a"));
     assertThat(mirror.size()).isEqualTo(1);
@@ -35,14 +35,14 @@ class MirrorTest {
   }
 
   @Test
-  void whatDoesNotPassTheTestIsNotTakenForAbsent() {
+  void removeOlderKeepsSessionsThatFailThePredicate() {
     mirror.put(session(0, "a"), 1);
-    assertThat(mirror.removeOlder(2, session -> false)).isEmpty();
+    assertThat(mirror.removeIfNotSeenSince(2, session -> false)).isEmpty();
     assertThat(mirror.size()).isEqualTo(1);
   }
 
   @Test
-  void beyondItsBoundASessionIsCountedAndLeftOut() {
+  void sessionBeyondTheCapacityIsCountedAndDropped() {
     mirror.put(session(0, "a"), 1);
     mirror.put(session(0, "b"), 1);
     mirror.put(session(0, "c"), 1);

@@ -8,51 +8,52 @@ import org.junit.jupiter.api.Test;
 
 class PeerProcessTest {
   @Test
-  void aProcessIsItselfAndNoOther() throws Exception {
+  void processEqualsOnlyItself() throws Exception {
     ProcessHandle self = ProcessHandle.current();
-    PeerProcess first = PeerProcess.running(self.pid()).orElseThrow();
-    assertThat(PeerProcess.running(self.pid())).contains(first);
+    PeerProcess first = PeerProcess.findRunning(self.pid()).orElseThrow();
+    assertThat(PeerProcess.findRunning(self.pid())).contains(first);
     Process child = new ProcessBuilder("cat").start();
-    PeerProcess other = PeerProcess.running(child.pid()).orElseThrow();
+    PeerProcess other = PeerProcess.findRunning(child.pid()).orElseThrow();
     assertThat(other).isNotEqualTo(first);
     child.destroyForcibly().waitFor();
-    assertThat(PeerProcess.running(child.pid())).isEmpty();
+    assertThat(PeerProcess.findRunning(child.pid())).isEmpty();
     assertThat(other.configuredAtMs()).isEmpty();
   }
 
   @Test
-  void aProcessHasReadItsConfigurationWhenItStarted() {
+  void configurationTimeIsTheProcessStartTime() {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
-    long configured = PeerProcess.running(self.pid()).orElseThrow().configuredAtMs().orElseThrow();
+    long configured =
+        PeerProcess.findRunning(self.pid()).orElseThrow().configuredAtMs().orElseThrow();
     // The JDK takes the boot time in whole seconds.
     assertThat(configured).isBetween(start.toEpochMilli() - 1100, start.toEpochMilli() + 1100);
   }
 
   @Test
-  void itsMonitorHadReadItWhenTheFirstWorkerWasForked() {
-    assertThat(PeerProcess.configured(1000, 1040)).isEqualTo(1040);
-    assertThat(PeerProcess.configured(1000, 90_000)).as("a later one").isEqualTo(1000);
+  void configurationTimeIsTheForkTimeOnlyForTheFirstWorker() {
+    assertThat(PeerProcess.estimateConfigReadTicks(1000, 1040)).isEqualTo(1040);
+    assertThat(PeerProcess.estimateConfigReadTicks(1000, 90_000)).as("a later one").isEqualTo(1000);
   }
 
   @Test
-  void aForkedWorkerKnowsWhatItsMonitorHadRead() throws IOException, InterruptedException {
+  void forkedWorkerFindsItsMonitorProcess() throws IOException, InterruptedException {
     // A shell that forks itself: same name, same command line, another start.
     Process monitor =
         new ProcessBuilder("sh", "-c", "read x; ( echo $$; read y; exit 0 ) ; exit 0")
             .redirectErrorStream(true)
             .start();
     try {
-      PeerProcess parent = PeerProcess.running(monitor.pid()).orElseThrow();
+      PeerProcess parent = PeerProcess.findRunning(monitor.pid()).orElseThrow();
       org.awaitility.Awaitility.await()
           .until(() -> System.currentTimeMillis() - parent.configuredAtMs().orElseThrow() > 100);
       monitor.getOutputStream().write('\n');
       monitor.getOutputStream().flush();
       assertThat(monitor.getInputStream().read()).isPositive();
       ProcessHandle fork = monitor.children().findFirst().orElseThrow();
-      PeerProcess worker = PeerProcess.running(fork.pid()).orElseThrow();
+      PeerProcess worker = PeerProcess.findRunning(fork.pid()).orElseThrow();
       assertThat(worker.startTicks()).isGreaterThan(parent.startTicks());
-      assertThat(worker.monitor()).contains(parent);
+      assertThat(worker.findMonitor()).contains(parent);
     } finally {
       monitor.destroyForcibly().waitFor();
     }

@@ -65,7 +65,7 @@ class PoundFarmTest {
     return PoundFarm.read(file, "shop");
   }
 
-  private static HttpSession told(int listener, int service, int backend) {
+  private static HttpSession sessionAt(int listener, int service, int backend) {
     return new HttpSession(
         new HttpKey("shop", listener, service, Bytes.utf8("anna")),
         backend,
@@ -175,7 +175,7 @@ class PoundFarmTest {
   @MethodSource("changes")
   void aSessionFollowsItsServiceAndBackendOrIsRefused(
       String change, String before, String after, Object expected) throws Exception {
-    HttpSession session = farm(before).labelled(told(0, 0, 1)).orElseThrow();
+    HttpSession session = farm(before).labelled(sessionAt(0, 0, 1)).orElseThrow();
     PoundFarm.Place place = farm(after).place(session);
     HttpSession here = place.session();
     assertThat(
@@ -188,12 +188,12 @@ class PoundFarmTest {
 
   /** These numbers are in the logs of clusters: they are never to be others. */
   @Test
-  void labelsAreAsTheyAlwaysWere() throws Exception {
+  void labelsMatchTheReleasedValues() throws Exception {
     PoundFarm farm = farm(on80(WEB, PLAIN));
     List<String> labels = new ArrayList<>();
     for (int service = 0; service < 2; service++) {
       for (int backend = 0; backend < 2; backend++) {
-        HttpSession session = farm.labelled(told(0, service, backend)).orElseThrow();
+        HttpSession session = farm.labelled(sessionAt(0, service, backend)).orElseThrow();
         labels.add(
             Long.toHexString(session.key().listener())
                 + " "
@@ -212,66 +212,76 @@ class PoundFarmTest {
   }
 
   @Test
-  void servicesThatNobodyCanTellApartKeepTheirOrder() throws Exception {
+  void identicalServicesAreDistinguishedByOrder() throws Exception {
     PoundFarm farm = farm(on80(PLAIN, PLAIN));
     for (int service = 0; service < 2; service++) {
-      HttpSession session = farm.labelled(told(0, service, 1)).orElseThrow();
-      assertThat(farm.place(session).session()).isEqualTo(told(0, service, 1));
+      HttpSession session = farm.labelled(sessionAt(0, service, 1)).orElseThrow();
+      assertThat(farm.place(session).session()).isEqualTo(sessionAt(0, service, 1));
     }
   }
 
   @Test
-  void ofEqualBackendsTheFirstEnabledOneCounts() throws Exception {
-    HttpSession session = farm(on80(WEB)).labelled(told(0, 0, 1)).orElseThrow();
+  void usesTheFirstEnabledOfDuplicateBackends() throws Exception {
+    HttpSession session = farm(on80(WEB)).labelled(sessionAt(0, 0, 1)).orElseThrow();
     String twice =
         service("Service \"web\"", "URL \"^/\"", B1)
             .replaceFirst("End\n$", backend(B2, "Disabled 1\n") + backend(B2, "") + "End\n");
-    assertThat(farm(on80(twice)).place(session).session()).isEqualTo(told(0, 0, 2));
+    assertThat(farm(on80(twice)).place(session).session()).isEqualTo(sessionAt(0, 0, 2));
   }
 
   @Test
-  void positionsOfTheFirstReleaseMeanTheSameWhileTheAddressDoes() throws Exception {
+  void positionalIdsStayValidWhileTheBackendAddressMatches() throws Exception {
     PoundFarm farm = farm(on80(WEB, API));
-    assertThat(farm.place(told(0, 1, 0)).session()).isEqualTo(told(0, 1, 0));
-    assertThat(farm.place(told(0, 2, 0)).reason()).isEqualTo(Reason.UNKNOWN_SERVICE);
-    assertThat(farm.place(told(1, 0, 0)).reason()).isEqualTo(Reason.UNKNOWN_LISTENER);
-    assertThat(farm.place(told(0, 0, 2)).reason()).isEqualTo(Reason.UNKNOWN_BACKEND);
-    assertThat(farm(on80(WEB.replace("10.0.0.1", "10.0.0.2"))).place(told(0, 0, 0)).reason())
+    assertThat(farm.place(sessionAt(0, 1, 0)).session()).isEqualTo(sessionAt(0, 1, 0));
+    assertThat(farm.place(sessionAt(0, 2, 0)).reason()).isEqualTo(Reason.UNKNOWN_SERVICE);
+    assertThat(farm.place(sessionAt(1, 0, 0)).reason()).isEqualTo(Reason.UNKNOWN_LISTENER);
+    assertThat(farm.place(sessionAt(0, 0, 2)).reason()).isEqualTo(Reason.UNKNOWN_BACKEND);
+    assertThat(farm(on80(WEB.replace("10.0.0.1", "10.0.0.2"))).place(sessionAt(0, 0, 0)).reason())
         .isEqualTo(Reason.ADDRESS_CHANGED);
   }
 
   @Test
-  void whatPoundTellsOfAnEmergencyOrOfNoServiceHasNoLabel() throws Exception {
+  void sessionsOfEmergencyOrUnknownBackendsHaveNoLabel() throws Exception {
     PoundFarm farm = farm(on80(WEB));
-    HttpSession emergency = new HttpSession(told(0, 0, 0).key(), 0, Bytes.utf8("10.9.9.9"), 5_000);
+    HttpSession emergency =
+        new HttpSession(sessionAt(0, 0, 0).key(), 0, Bytes.utf8("10.9.9.9"), 5_000);
     assertThat(farm.labelled(emergency)).isEmpty();
-    assertThat(farm.labelled(told(0, 1, 0))).isEmpty();
-    assertThat(farm.labelled(told(0, 0, 2))).isEmpty();
+    assertThat(farm.labelled(sessionAt(0, 1, 0))).isEmpty();
+    assertThat(farm.labelled(sessionAt(0, 0, 2))).isEmpty();
   }
 
   @Test
-  void whatMayBelongToAServiceOutsideOfListenersIsKnownAsSuch() throws Exception {
+  void detectsSessionsThatMayBelongToAGlobalService() throws Exception {
     String global = service("Service \"all\"", "URL \".*\"", "10.0.0.9 8001", B3);
     PoundFarm farm = farm(on80(WEB) + global);
-    assertThat(farm.mayBeGlobal(told(0, 0, 0))).as("10.0.0.1 is a global backend's too").isTrue();
-    assertThat(farm.mayBeGlobal(told(0, 0, 1))).as("a global one's is always 0").isFalse();
-    assertThat(farm.mayBeGlobal(told(0, 1, 0))).isFalse();
-    assertThat(farm(on80(WEB)).mayBeGlobal(told(0, 0, 0))).as("there are none").isFalse();
+    assertThat(farm.mayBelongToGlobalService(sessionAt(0, 0, 0)))
+        .as("10.0.0.1 is a global backend's too")
+        .isTrue();
+    assertThat(farm.mayBelongToGlobalService(sessionAt(0, 0, 1)))
+        .as("a global one's is always 0")
+        .isFalse();
+    assertThat(farm.mayBelongToGlobalService(sessionAt(0, 1, 0))).isFalse();
+    assertThat(farm(on80(WEB)).mayBelongToGlobalService(sessionAt(0, 0, 0)))
+        .as("there are none")
+        .isFalse();
     PoundFarm apart = farm(on80(WEB) + service("Service", "URL \".*\"", "10.0.0.9 8001"));
-    assertThat(apart.mayBeGlobal(told(0, 0, 0))).as("its address tells it apart").isFalse();
-    HttpKey key = told(0, 0, 0).key();
-    assertThat(apart.mayBeGlobal(new Frame.Delete(key, 0), told(0, 0, 1)))
+    assertThat(apart.mayBelongToGlobalService(sessionAt(0, 0, 0)))
+        .as("its address tells it apart")
+        .isFalse();
+    HttpKey key = sessionAt(0, 0, 0).key();
+    assertThat(apart.mayBelongToGlobalService(new Frame.Delete(key, 0), sessionAt(0, 0, 1)))
         .as("a deletion of backend 0, where the session is on 1")
         .isTrue();
-    assertThat(apart.mayBeGlobal(new Frame.Delete(key, 1), told(0, 0, 1))).isFalse();
+    assertThat(apart.mayBelongToGlobalService(new Frame.Delete(key, 1), sessionAt(0, 0, 1)))
+        .isFalse();
   }
 
   @Test
-  void placesAreShownByNameAddressAndPort() throws Exception {
+  void sessionLocationsAreShownByNameAddressAndPort() throws Exception {
     PoundFarm farm = farm(on80(API, WEB));
-    HttpSession session = farm.labelled(told(0, 1, 1)).orElseThrow();
+    HttpSession session = farm.labelled(sessionAt(0, 1, 1)).orElseThrow();
     assertThat(farm.shown(session))
-        .isEqualTo(ShownPlace.backend(told(0, 1, 1), 8002, true))
+        .isEqualTo(ShownPlace.backend(sessionAt(0, 1, 1), 8002, true))
         .isNotEqualTo(ShownPlace.elsewhere(session));
     assertThat(farm.shown(session.key())).isEqualTo(ShownPlace.service(0, 1, 80L, "web", true));
     assertThat(farm(on80(API)).shown(session)).isEqualTo(Fields.NONE);

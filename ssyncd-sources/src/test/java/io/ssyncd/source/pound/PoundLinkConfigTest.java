@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class PoundLinkConfigTest {
   @Test
-  void defect10_aFarmNameThatPoundCannotHaveIsRefused() {
+  void rejectsAFarmNameLongerThanPoundAllows() {
     assertThatThrownBy(() -> PoundLinkConfig.of("f".repeat(200)))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContainingAll("26", "200");
@@ -39,7 +39,7 @@ class PoundLinkConfigTest {
   }
 
   @Test
-  void waitsGrowToTheirBound() {
+  void backoffGrowsUpToItsMaximum() {
     Backoff backoff = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2)).newBackoff();
     assertThat(Stream.generate(backoff::next).limit(9).map(Duration::toMillis))
         .containsExactly(20L, 40L, 80L, 160L, 320L, 640L, 1_280L, 2_000L, 2_000L);
@@ -48,14 +48,14 @@ class PoundLinkConfigTest {
   }
 
   @Test
-  void refreshesAreToldAtATwentiethOfTheTtlButNotWithinASecond() {
+  void refreshIntervalIsATwentiethOfTheTtlAndAtLeastOneSecond() {
     assertThat(Thinning.DEFAULT.intervalMs(300_000)).isEqualTo(15_000);
     assertThat(Thinning.DEFAULT.intervalMs(5_000)).isEqualTo(1_000);
     assertThat(Thinning.DEFAULT.intervalMs(0)).isEqualTo(5_000);
   }
 
   @Test
-  void noThinningHoldsARefreshBackForMoreThanHalfOfTheTtl() {
+  void refreshIntervalIsCappedAtHalfTheTtl() {
     Thinning coarse = new Thinning(Duration.ofMinutes(10), 2, Duration.ofSeconds(5));
     assertThat(coarse.intervalMs(3_600_000)).isEqualTo(1_800_000);
     assertThat(coarse.intervalMs(300_000)).isEqualTo(150_000);

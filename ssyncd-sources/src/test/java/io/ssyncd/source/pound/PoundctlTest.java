@@ -49,27 +49,28 @@ class PoundctlTest {
       """;
 
   @TempDir Path directory;
-  private final List<String> heard = new ArrayList<>();
+  private final List<String> sessions = new ArrayList<>();
 
-  private void hear(long listener, long service, io.ssyncd.session.Bytes key, long backend) {
-    heard.add(listener + "/" + service + " " + key.latin1() + " " + backend);
+  private void recordSession(
+      long listener, long service, io.ssyncd.session.Bytes key, long backend) {
+    sessions.add(listener + "/" + service + " " + key.latin1() + " " + backend);
   }
 
   private void read(String output) throws IOException {
     byte[] bytes = output.getBytes(StandardCharsets.ISO_8859_1);
-    PoundctlOutput.read(new ByteArrayInputStream(bytes), 1 << 20, this::hear);
+    PoundctlSessionParser.read(new ByteArrayInputStream(bytes), 1 << 20, this::recordSession);
   }
 
   @Test
-  void sessionsOfNumberedServicesAreReadWhateverTheirKeys() throws IOException {
+  void parsesSessionsWithArbitraryKeys() throws IOException {
     read(LIST);
-    assertThat(heard)
+    assertThat(sessions)
         .containsExactly("0/0 abc 1", "0/0 q\"u&<x> 0", "0/1 \u00c3\u00a9\u00ff\u0001 0");
   }
 
   /** The bytes are printed as the tool prints them: quotes with a backslash, all else as it is. */
   @Test
-  void keysAtRandomComeBackAsTheyWere() throws IOException {
+  void randomKeysSurviveParsing() throws IOException {
     Random random = Seed.random();
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     List<String> expected = new ArrayList<>();
@@ -88,9 +89,10 @@ class PoundctlTest {
     }
     print(out, "</service>\n</listener>\n</pound>\n");
 
-    PoundctlOutput.read(new ByteArrayInputStream(out.toByteArray()), 1 << 20, this::hear);
+    PoundctlSessionParser.read(
+        new ByteArrayInputStream(out.toByteArray()), 1 << 20, this::recordSession);
 
-    assertThat(heard).isEqualTo(expected);
+    assertThat(sessions).isEqualTo(expected);
   }
 
   private static char any(Random random) {
@@ -102,7 +104,7 @@ class PoundctlTest {
   }
 
   @Test
-  void whatIsNoListIsRefusedAndNotQuoted() {
+  void rejectsInvalidOutputWithoutQuotingIt() {
     for (String output :
         List.of(
             "",
@@ -119,15 +121,19 @@ class PoundctlTest {
   }
 
   @Test
-  void anOutputWithoutEndIsGivenUp() {
+  void rejectsOutputAboveTheSizeLimits() {
     byte[] endless = "<session ".repeat(100_000).getBytes(StandardCharsets.US_ASCII);
     assertThatThrownBy(
-            () -> PoundctlOutput.read(new ByteArrayInputStream(endless), 1 << 20, this::hear))
+            () ->
+                PoundctlSessionParser.read(
+                    new ByteArrayInputStream(endless), 1 << 20, this::recordSession))
         .hasMessageContaining("a line longer than");
     byte[] longOne =
         ("<pound>\n" + "<queue size=\"0\"/>\n".repeat(100_000)).getBytes(StandardCharsets.US_ASCII);
     assertThatThrownBy(
-            () -> PoundctlOutput.read(new ByteArrayInputStream(longOne), 1 << 20, this::hear))
+            () ->
+                PoundctlSessionParser.read(
+                    new ByteArrayInputStream(longOne), 1 << 20, this::recordSession))
         .hasMessageContaining("longer than 1048576 bytes");
   }
 
@@ -139,36 +145,36 @@ class PoundctlTest {
   }
 
   @Test
-  void theToolIsRunAsItIsWithItsSocketAsOneArgument() throws Exception {
+  void passesTheSocketPathAsOneArgumentWithoutAShell() throws Exception {
     Files.writeString(directory.resolve("list"), LIST, StandardCharsets.ISO_8859_1);
     tool(
             "printf '%s\\n' \"$@\" > " + directory + "/args; cat " + directory + "/list",
             Duration.ofSeconds(20))
-        .list(this::hear);
-    assertThat(heard).hasSize(3);
+        .list(this::recordSession);
+    assertThat(sessions).hasSize(3);
     assertThat(Files.readAllLines(directory.resolve("args")))
         .containsExactly("-t", "20", "-c", directory.resolve("p $(x).ctl").toString(), "-X");
   }
 
   @Test
-  void aToolThatFailsIsNamedWithWhatItSaid() throws Exception {
+  void failureMessageIncludesExitCodeAndStderr() throws Exception {
     Poundctl failing = tool("echo 'connect: No such file' >&2; exit 1", Duration.ofSeconds(20));
-    assertThatThrownBy(() -> failing.list(this::hear))
+    assertThatThrownBy(() -> failing.list(this::recordSession))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(directory.toString())
         .hasMessageContainingAll("code 1", "connect: No such file");
     Poundctl none =
         new Poundctl(new PoundctlTool(Path.of("/none"), Path.of("/s"), Duration.ofSeconds(1)), 1);
-    assertThatThrownBy(() -> none.list(this::hear))
+    assertThatThrownBy(() -> none.list(this::recordSession))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("/none");
   }
 
   /** It was called "exited with code 141": what we did to it, and not why. */
   @Test
-  void aToolWhoseOutputWasGivenUpIsNotBlamedForItsEnd() throws Exception {
+  void invalidOutputIsReportedInsteadOfTheExitCode() throws Exception {
     Poundctl endless = tool("yes '<session '", Duration.ofSeconds(20));
-    assertThatThrownBy(() -> endless.list(this::hear))
+    assertThatThrownBy(() -> endless.list(this::recordSession))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("poundctl output")
         .hasMessageNotContaining("exited with code");
@@ -177,13 +183,13 @@ class PoundctlTest {
   /** It left its parent, and held the output open: it and a thread stayed for good. */
   @Test
   @Timeout(60)
-  void whatOutlivesTheToolIsKilledToo() throws Exception {
+  void killsProcessesThatOutlivePoundctl() throws Exception {
     Poundctl tool =
         tool("setsid sleep 600 & echo $! > " + directory + "/pid; exit 0", Duration.ofMillis(500));
     // Once its first process is gone the JVM may give its output up, or wait for the other end.
-    assertThatThrownBy(() -> tool.list(this::hear)).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> tool.list(this::recordSession)).isInstanceOf(IOException.class);
     long pid = Long.parseLong(Files.readString(directory.resolve("pid")).strip());
-    while (PeerProcess.running(pid).isPresent()) {
+    while (PeerProcess.findRunning(pid).isPresent()) {
       Thread.onSpinWait();
     }
     while (Thread.getAllStackTraces().keySet().stream()
@@ -194,11 +200,11 @@ class PoundctlTest {
 
   /** The daemon is root. */
   @Test
-  void aToolThatEverybodyCanChangeIsNotRun() throws Exception {
+  void refusesToRunAWorldWritableProgram() throws Exception {
     Poundctl tool = tool("touch " + directory + "/run", Duration.ofSeconds(20));
     Files.setPosixFilePermissions(
         directory.resolve("poundctl"), PosixFilePermissions.fromString("rwx---rwx"));
-    assertThatThrownBy(() -> tool.list(this::hear))
+    assertThatThrownBy(() -> tool.list(this::recordSession))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("chmod o-w");
     assertThat(directory.resolve("run")).doesNotExist();
@@ -210,12 +216,12 @@ class PoundctlTest {
   void aToolThatHangsIsKilled() throws Exception {
     Poundctl hanging =
         tool("sleep 600 & echo $! > " + directory + "/pid; wait", Duration.ofMillis(500));
-    assertThatThrownBy(() -> hanging.list(this::hear))
+    assertThatThrownBy(() -> hanging.list(this::recordSession))
         .isInstanceOf(IOException.class)
         .hasCauseInstanceOf(TimeoutException.class)
         .hasMessageContaining("500 ms");
     long pid = Long.parseLong(Files.readString(directory.resolve("pid")).strip());
-    while (PeerProcess.running(pid).isPresent()) {
+    while (PeerProcess.findRunning(pid).isPresent()) {
       Thread.onSpinWait();
     }
   }

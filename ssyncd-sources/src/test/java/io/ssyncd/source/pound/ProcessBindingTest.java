@@ -11,37 +11,37 @@ class ProcessBindingTest {
   private final ProcessBinding binding = new ProcessBinding();
 
   @Test
-  void speaksForTheOneThatWasWritten() {
-    binding.begin(FIRST, FIRST);
+  void acceptsOnlyTheProcessThatSessionsWereWrittenTo() {
+    binding.bind(FIRST, FIRST);
     assertThat(binding.accepts(FIRST)).isTrue();
     assertThat(binding.accepts(SECOND)).isFalse();
-    binding.begin(SECOND, SECOND);
+    binding.bind(SECOND, SECOND);
     assertThat(binding.accepts(SECOND)).isTrue();
   }
 
   @Test
-  void whenAnotherOneCameBetweenWriteAndStart_itIsNotTheOne() {
-    binding.begin(SECOND, FIRST);
+  void rejectsAProcessThatStartedAfterTheWrite() {
+    binding.bind(SECOND, FIRST);
     assertThat(binding.accepts(SECOND)).isFalse();
   }
 
   @Test
-  void whereNothingWasWritten_theOneThatIsThereCounts() {
-    binding.begin(FIRST, null);
+  void acceptsTheCurrentProcessIfNothingWasWritten() {
+    binding.bind(FIRST, null);
     assertThat(binding.accepts(FIRST)).isTrue();
   }
 
   @Test
-  void oneThatComesAfterTheStartHasNotBeenWritten() {
-    binding.begin(null, null);
+  void rejectsAProcessThatAppearsAfterTheStart() {
+    binding.bind(null, null);
     assertThat(binding.accepts(FIRST)).isFalse();
   }
 
   @Test
-  void oneIsNotAnnouncedTwice() {
-    binding.begin(FIRST, FIRST);
+  void replacementProcessIsRejectedOnlyOnce() {
+    binding.bind(FIRST, FIRST);
     assertThat(binding.accepts(SECOND)).isFalse();
-    binding.begin(SECOND, FIRST); // its write failed, and the node goes on
+    binding.bind(SECOND, FIRST); // its write failed, and the node goes on
     assertThat(binding.accepts(SECOND)).isTrue();
   }
 }

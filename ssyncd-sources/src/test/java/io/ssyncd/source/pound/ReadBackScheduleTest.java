@@ -14,7 +14,7 @@ class ReadBackScheduleTest {
     assertThat(schedule.isDue(500, 1, 0)).isTrue();
     assertThat(schedule.isDue(10_000, 100, 0)).isFalse();
     assertThat(schedule.isDue(10_000, 2_500, 0)).isTrue();
-    schedule.dumpRequested(0);
+    schedule.onDumpRequested(0);
     assertThat(schedule.isDue(10_000, 2_500, SECOND)).as("just after a dump").isFalse();
     assertThat(schedule.isDue(10_000, 2_500, 10 * SECOND)).isTrue();
   }
@@ -22,20 +22,20 @@ class ReadBackScheduleTest {
   @Test
   void aLargeFarmIsDumpedOnlyAfterPoundDeletedASessionEarly() {
     assertThat(schedule.isDue(1_000, 500_000, 0)).isFalse();
-    schedule.deletedEarly();
+    schedule.onSessionDeletedEarly();
     assertThat(schedule.isDue(100_000, 1, 0)).isTrue();
-    schedule.dumpRequested(0);
+    schedule.onDumpRequested(0);
     assertThat(schedule.isDue(100_000, 1, 0)).isFalse();
   }
 
   @Test
   void noDumpStartsWhileTheNextSweepIsExpected() {
-    schedule.expired(0);
+    schedule.onSessionExpired(0);
     assertThat(schedule.isDue(500, 1, 50 * SECOND)).isTrue();
     assertThat(schedule.isDue(500, 1, 60 * SECOND)).isFalse();
     assertThat(schedule.isDue(500, 1, 119 * SECOND)).isFalse();
     assertThat(schedule.isDue(500, 1, 130 * SECOND)).isTrue();
-    schedule.deletedEarly();
+    schedule.onSessionDeletedEarly();
     assertThat(schedule.isDue(500, 1, 60 * SECOND)).as("unless sessions are missing").isTrue();
   }
 }

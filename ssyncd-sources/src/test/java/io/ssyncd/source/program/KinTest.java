@@ -13,7 +13,7 @@ class KinTest {
    */
   @Test
   @Timeout(60)
-  void aChildThatIsJustBecomingAnotherProgramIsFound() throws Exception {
+  void killsAChildThatIsInTheMiddleOfExec() throws Exception {
     for (int round = 0; round < 100; round++) {
       Kin kin = new Kin();
       Process shell = kin.mark(new ProcessBuilder("sh", "-c", "sleep 1000 & exit 3")).start();
@@ -24,7 +24,7 @@ class KinTest {
   }
 
   @Test
-  void aStrangerWithoutAnEnvironmentIsLeftAlone() throws Exception {
+  void doesNotKillAnUnrelatedProcessWithAnEmptyEnvironment() throws Exception {
     Process stranger = new ProcessBuilder("env", "-i", "sleep", "1000").start();
     try {
       assertThat(new Kin().killRest()).isTrue();

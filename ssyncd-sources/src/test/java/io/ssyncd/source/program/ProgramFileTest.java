@@ -18,18 +18,18 @@ class ProgramFileTest {
   }
 
   @Test
-  void aProgramOfItsOwnerIsFine() throws Exception {
+  void acceptsAProgramWritableOnlyByItsOwner() throws Exception {
     assertThat(ProgramFile.objection(file("rwxr-xr-x").toString())).isEmpty();
   }
 
   /** As released; {@code others-can-change} says it. */
   @Test
-  void oneThatAGroupCanChangeIsRun() throws Exception {
+  void acceptsAGroupWritableProgram() throws Exception {
     assertThat(ProgramFile.objection(file("rwxrwxr-x"))).isEmpty();
   }
 
   @Test
-  void eachObjectionSaysWhatIsWrong() throws Exception {
+  void eachRejectionStatesItsReason() throws Exception {
     assertThat(ProgramFile.objection("hook").orElseThrow()).contains("absolute");
     assertThat(ProgramFile.objection("/no/such/hook").orElseThrow()).contains("does not exist");
     assertThat(ProgramFile.objection(dir.toString()).orElseThrow()).contains("not a regular file");
@@ -41,7 +41,7 @@ class ProgramFileTest {
   }
 
   @Test
-  void aDirectoryWhereEverybodyWritesIsAsGoodAsTheFile() throws Exception {
+  void rejectsAProgramInAWorldWritableDirectory() throws Exception {
     Path hook = file("rwxr-xr-x");
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxrwxrwx"));
     assertThat(ProgramFile.objection(hook.toString()).orElseThrow()).contains("replaced");
@@ -49,7 +49,7 @@ class ProgramFileTest {
 
   /** Whoever can move the directory away can put another one there. */
   @Test
-  void aDirectoryFurtherUpWhereEverybodyWritesIsToo() throws Exception {
+  void rejectsAProgramWithAWorldWritableAncestor() throws Exception {
     Path folder = Files.createDirectories(dir.resolve("a/b"));
     Path program = Files.move(file("rwxr-xr-x"), folder.resolve("program"));
     assertThat(ProgramFile.objection(program)).isEmpty();
@@ -59,7 +59,7 @@ class ProgramFileTest {
 
   /** The program behind it is fine, until somebody makes it another link. */
   @Test
-  void aLinkWhereEverybodyWritesIsToo() throws Exception {
+  void rejectsASymlinkInAWorldWritableDirectory() throws Exception {
     Path open = Files.createDirectory(dir.resolve("open"));
     Path link = Files.createSymbolicLink(open.resolve("link"), file("rwxr-xr-x"));
     assertThat(ProgramFile.objection(link)).isEmpty();

@@ -24,15 +24,15 @@ class ProgramRunTest {
   }
 
   @Test
-  void oneThatFloodsItsOutputEndsAndIsCutForTheLog() throws Exception {
+  void excessiveOutputIsSanitizedAndTruncated() throws Exception {
     ProgramRun.End end = run("printf 'a\\033[31m\\nb\\n'; head -c 1000000 /dev/zero");
     assertThat(end.result()).isEqualTo(ProgramRun.Result.OK);
     assertThat(end.output()).startsWith("a?[31m", "b").last().asString().contains("more bytes");
-    assertThat(String.join("", end.output())).hasSizeLessThan(2 * ProgramOutput.MOST_BYTES);
+    assertThat(String.join("", end.output())).hasSizeLessThan(2 * ProgramOutput.MAX_BYTES);
   }
 
   @Test
-  void itsExitCodeIsTold() throws Exception {
+  void reportsTheExitCode() throws Exception {
     ProgramRun.End end = run("exit 3");
     assertThat(end.result()).isEqualTo(ProgramRun.Result.FAILED);
     assertThat(end.text()).contains("3");

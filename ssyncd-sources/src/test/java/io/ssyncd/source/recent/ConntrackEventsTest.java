@@ -50,22 +50,22 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void whateverItSaysIsAHintAndTheToolEndsWithTheSource() throws Exception {
+  void anyOutputTriggersAHintAndStopEndsTheProcess() throws Exception {
     start("echo \"$@\" > '" + dir + "/args'\necho $$ > '" + dir + "/pid'\necho x\nexec sleep 100");
     await().until(() -> hints.get() == 1);
     awaitPid();
     long tool = pid();
 
     assertThat(Files.readString(dir.resolve("args"))).isEqualTo("-E -e NEW\n");
-    assertThat(events.running()).isTrue();
+    assertThat(events.isRunning()).isTrue();
     events.stop();
     await().until(() -> ProcessHandle.of(tool).isEmpty());
-    assertThat(events.running()).isFalse();
+    assertThat(events.isRunning()).isFalse();
     assertThat(events.restarts()).isZero();
   }
 
   @Test
-  void garbageWithoutEndIsReadSlowlyAndNeverKept() throws Exception {
+  void endlessOutputIsReadAtALimitedRate() throws Exception {
     start("echo $$ > '" + dir + "/pid'\nexec cat /dev/urandom");
     long began = System.nanoTime();
     await().until(() -> hints.get() >= 5);
@@ -81,7 +81,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void aToolThatEndsIsStartedAgainAndItsWordsAreShown() throws Exception {
+  void exitedProcessIsRestartedAndItsOutputIsInTheWarning() throws Exception {
     start("echo 'Operation not permitted'\nexit 1");
 
     await().until(() -> events.restarts() >= 2);
@@ -98,7 +98,7 @@ class ConntrackEventsTest {
 
   /** Each change of leader left a process and a thread that waited for it. */
   @Test
-  void aToolThatDoesNotWantToEndIsKilled() throws Exception {
+  void processThatIgnoresSigtermIsKilled() throws Exception {
     start("trap '' TERM\necho $$ > '" + dir + "/pid'\nwhile :; do sleep 1; done");
     awaitPid();
     long tool = pid();
@@ -111,7 +111,7 @@ class ConntrackEventsTest {
 
   /** So did a script around the tool: the tool had the pipe, and the script the signal. */
   @Test
-  void whatAToolStartedEndsWithIt() throws Exception {
+  void stopKillsChildProcesses() throws Exception {
     start("sleep 1000 &\necho $! > '" + dir + "/pid'\nwait");
     awaitPid();
     ProcessHandle child = ProcessHandle.of(pid()).orElseThrow();
@@ -122,7 +122,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void aToolThatEndsWithoutAWordIsShownWithItsExitCode() throws Exception {
+  void silentExitIsReportedWithItsExitCode() throws Exception {
     start("sleep 1000 &\nexit 3");
 
     await().until(() -> !health.warnings().isEmpty());
@@ -130,7 +130,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void aToolThatIsNotThereIsNamed() {
+  void warnsAboutAMissingProgram() {
     events = new ConntrackEvents(Conntrack.by(dir.resolve("none")), health);
     events.start(hints::incrementAndGet);
 
@@ -139,7 +139,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void aToolThatEverybodyCanChangeIsNotRun() throws Exception {
+  void refusesToRunAWorldWritableProgram() throws Exception {
     Path tool = dir.resolve("tool");
     Files.writeString(tool, "#!/bin/sh\necho x\n");
     Files.setPosixFilePermissions(tool, PosixFilePermissions.fromString("rwxrwxrwx"));
@@ -152,26 +152,26 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void nothingRunsWhereItIsOff() {
+  void startsNoProcessWhenDisabled() {
     events.start(hints::incrementAndGet);
 
-    assertThat(events.running()).isFalse();
-    assertThat(Conntrack.OFF.tool()).isEmpty();
+    assertThat(events.isRunning()).isFalse();
+    assertThat(Conntrack.OFF.findProgram()).isEmpty();
   }
 
   /** Polling alone would find it after 15 s. */
   @Test
-  void aNewClientIsSeenLongBeforeItsTablesTurn() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+  void newClientIsReportedBeforeTheNextScheduledPoll() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     TableIntake intake = new TableIntake();
     try (ClientNetwork network = ClientNetwork.of(2)) {
-      network.balancer().recentTable("T", false);
+      network.balancer().createRecentTable("T", false);
       RecentSource source =
           new RecentSource(
               new KernelTables(
                   RecentConfig.defaults()
-                      .withProcDir(network.balancer().recentTables())
-                      .withConntrack(Conntrack.by(network.conntrack(dir)))
+                      .withProcDir(network.balancer().recentTablesDirectory())
+                      .withConntrack(Conntrack.by(network.writeConntrackWrapper(dir)))
                       .withInterval(Duration.ofMinutes(1))));
       try {
         source.start(intake);
@@ -179,10 +179,10 @@ class ConntrackEventsTest {
         await()
             .until(
                 () -> {
-                  network.packet(1);
+                  network.sendPacket(1);
                   return intake.table().get(key(1)) != null;
                 });
-        network.packet(2);
+        network.sendPacket(2);
         await().atMost(Duration.ofSeconds(8)).until(() -> intake.table().get(key(2)) != null);
       } finally {
         source.stop();
@@ -193,10 +193,10 @@ class ConntrackEventsTest {
   /** No rule uses conntrack there, so the kernel tracks nothing and tells of nobody. */
   @Tag("long")
   @Test
-  void newClientsThatNoEventAnnouncesAreSaid() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+  void warnsIfNewClientsProduceNoConntrackEvents() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     try (NetworkNamespace balancer = NetworkNamespace.create()) {
-      balancer.recentTable("T", false);
+      balancer.createRecentTable("T", false);
       Path tool = dir.resolve("of-the-balancer");
       Files.writeString(
           tool, "#!/bin/sh\nexec ip netns exec " + balancer.name() + " conntrack \"$@\"\n");
@@ -205,7 +205,7 @@ class ConntrackEventsTest {
           new RecentSource(
               new KernelTables(
                   RecentConfig.defaults()
-                      .withProcDir(balancer.recentTables())
+                      .withProcDir(balancer.recentTablesDirectory())
                       .withConntrack(Conntrack.by(tool))));
       try {
         source.start(new TableIntake());
@@ -215,8 +215,8 @@ class ConntrackEventsTest {
             .until(
                 () -> {
                   String next = "10.9.0." + ++client[0];
-                  balancer.address(next);
-                  balancer.packets(next, 1);
+                  balancer.addAddress(next);
+                  balancer.sendPackets(next, 1);
                   return source.status().warnings().stream()
                       .anyMatch(warning -> warning.code().equals("conntrack-silent"));
                 });
@@ -227,7 +227,7 @@ class ConntrackEventsTest {
   }
 
   private static RecentKey key(int client) throws IOException {
-    byte[] address = InetAddress.getByName(ClientNetwork.client(client)).getAddress();
+    byte[] address = InetAddress.getByName(ClientNetwork.clientAddress(client)).getAddress();
     return new RecentKey("T", Bytes.of(address));
   }
 }

@@ -71,7 +71,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void jiffiesOf64BitsGoBackBeyondTheirBegin() {
+  void jiffiesOf64BitsCanBeNegative() {
     JiffiesMoment moment = moment(JiffiesWidth.BITS_64, 1000, 200);
 
     assertThat(moment.toJiffies(WALL - 1000)).isCloseTo(-800L, within(1L));
@@ -92,37 +92,38 @@ class JiffiesClockTest {
 
   @ParameterizedTest
   @CsvSource({"100", "250", "300", "1000"})
-  void theRateIsSnapped(int hz) throws IOException {
+  void measuredRateIsRoundedToAKnownHz(int hz) throws IOException {
     JiffiesReader.Reading first = new JiffiesReader.Reading(9_000_000_000L, 1000);
     JiffiesReader.Reading second =
         new JiffiesReader.Reading(9_000_000_000L + 311_000_000, 1000 + hz * 311L / 1000);
 
-    assertThat(TickLength.between(first, second, JiffiesWidth.BITS_64))
+    assertThat(TickLength.measureBetween(first, second, JiffiesWidth.BITS_64))
         .isEqualTo(1_000_000_000L / hz);
   }
 
   @ParameterizedTest
   @CsvSource({"100", "250", "300", "1000"})
-  void theRateIsKnownFromWhatPassedSinceBoot(int hz) {
+  void rateIsDerivedFromTheUptime(int hz) {
     long jiffies = (1L << 32) - 300L * hz + 5000L * hz + 25;
     JiffiesReader.Reading reading = new JiffiesReader.Reading(5_000_000_000_000L, jiffies);
 
-    assertThat(TickLength.sinceBoot(reading, JiffiesWidth.BITS_64)).hasValue(1_000_000_000L / hz);
-    assertThat(TickLength.sinceBoot(reading, JiffiesWidth.BITS_32)).isEmpty();
+    assertThat(TickLength.estimateFromUptime(reading, JiffiesWidth.BITS_64))
+        .hasValue(1_000_000_000L / hz);
+    assertThat(TickLength.estimateFromUptime(reading, JiffiesWidth.BITS_32)).isEmpty();
   }
 
   @Test
-  void aRateOfNoKernelIsRefused() {
+  void rejectsAnImpossibleTickRate() {
     JiffiesReader.Reading first = new JiffiesReader.Reading(0, 1000);
     JiffiesReader.Reading second = new JiffiesReader.Reading(300_000_000, 1000);
 
-    assertThatThrownBy(() -> TickLength.between(first, second, JiffiesWidth.BITS_64))
+    assertThatThrownBy(() -> TickLength.measureBetween(first, second, JiffiesWidth.BITS_64))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("0 Hz");
   }
 
   @Test
-  void theListOfTimersIsReadUpToTheFirstJiffies(@TempDir Path dir) throws IOException {
+  void readsTheFirstJiffiesLineOfTimerList(@TempDir Path dir) throws IOException {
     Path file = dir.resolve("timer_list");
     Files.writeString(
         file,
@@ -130,12 +131,12 @@ class JiffiesClockTest {
             + "  .idle_jiffies   : 4295243936\n".repeat(2000)
             + "jiffies: 4295243953\njiffies: 1\n");
 
-    assertThat(new TimerList(file).read().jiffies()).isEqualTo(4295243953L);
+    assertThat(new TimerListJiffiesReader(file).read().jiffies()).isEqualTo(4295243953L);
   }
 
   /** Entries came out a second too old where the processors were busy. */
   @Test
-  void aReadingThatIsKeptWaitingIsNotBeforeItsJiffies(@TempDir Path dir) throws Exception {
+  void delayedReadingIsNotTimestampedBeforeItsJiffiesValue(@TempDir Path dir) throws Exception {
     Path fifo = dir.resolve("timer_list");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
     CompletableFuture<Long> counted =
@@ -155,7 +156,7 @@ class JiffiesClockTest {
               }
             });
 
-    JiffiesReader.Reading reading = new TimerList(fifo).read();
+    JiffiesReader.Reading reading = new TimerListJiffiesReader(fifo).read();
 
     assertThat(reading.jiffies()).isEqualTo(5);
     assertThat(reading.nanos() - counted.get()).isGreaterThanOrEqualTo(0);
@@ -163,7 +164,7 @@ class JiffiesClockTest {
 
   /** What the kernel prints behind the counter took 15 ms, by which all stamps were too young. */
   @Test
-  void aReadingIsOverOnceTheProcessorsPartWasPrinted() throws Exception {
+  void readingIsTimestampedAfterTheFirstReadOfTimerList() throws Exception {
     AtomicLong asked = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(
@@ -174,7 +175,7 @@ class JiffiesClockTest {
           if (text.position() > 0) {
             asked.compareAndSet(0, System.nanoTime());
           } else {
-            assertThat(to.remaining()).isEqualTo(TimerList.FIRST_BYTES);
+            assertThat(to.remaining()).isEqualTo(TimerListJiffiesReader.FIRST_BYTES);
           }
           int count = Math.min(to.remaining(), text.remaining());
           to.put(text.slice(text.position(), count));
@@ -182,7 +183,7 @@ class JiffiesClockTest {
           return count;
         };
 
-    JiffiesReader.Reading reading = new TimerList(Path.of("timer_list")).read(list);
+    JiffiesReader.Reading reading = new TimerListJiffiesReader(Path.of("timer_list")).read(list);
 
     assertThat(reading.jiffies()).isEqualTo(5);
     assertThat(asked.get() - reading.nanos()).isNotNegative();
@@ -199,14 +200,16 @@ class JiffiesClockTest {
   }
 
   @Test
-  void aMaskedListOfTimersIsNamed(@TempDir Path dir) throws IOException {
+  void reportsAMaskedOrMalformedTimerList(@TempDir Path dir) throws IOException {
     Path empty = Files.createFile(dir.resolve("timer_list"));
     Path nonsense = Files.writeString(dir.resolve("nonsense"), "now at x nsecs\njiffies: 1\n");
 
-    assertThatThrownBy(() -> new TimerList(empty).read()).hasMessageContaining("timer_list");
-    assertThatThrownBy(() -> new TimerList(nonsense).read())
+    assertThatThrownBy(() -> new TimerListJiffiesReader(empty).read())
+        .hasMessageContaining("timer_list");
+    assertThatThrownBy(() -> new TimerListJiffiesReader(nonsense).read())
         .hasMessageContaining("expected a number");
-    JiffiesClock clock = new JiffiesClock(List.of(new TimerList(empty)), JiffiesWidth.BITS_64);
+    JiffiesClock clock =
+        new JiffiesClock(List.of(new TimerListJiffiesReader(empty)), JiffiesWidth.BITS_64);
     assertThatThrownBy(clock::moment)
         .isInstanceOf(IOException.class)
         .hasMessageContaining("jiffies counter")
@@ -215,12 +218,12 @@ class JiffiesClockTest {
 
   /** A copy of the file was believed, measured anew ten times a second, and said so in the log. */
   @Test
-  void aCounterThatStandsStillIsNamedAndTheNextWayTaken(@TempDir Path dir) throws Exception {
-    SteadyKernel kernel = SteadyKernel.sinceBoot(250);
+  void frozenCounterIsReportedAndTheNextReaderIsUsed(@TempDir Path dir) throws Exception {
+    FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
     long jiffies = kernel.read().jiffies();
     Path copy =
         Files.writeString(dir.resolve("copy"), "now at 1 nsecs\njiffies: " + jiffies + "\n");
-    TimerList still = new TimerList(copy);
+    TimerListJiffiesReader still = new TimerListJiffiesReader(copy);
 
     JiffiesClock alone = new JiffiesClock(List.of(still), JiffiesWidth.BITS_64);
     assertThatThrownBy(alone::moment)
@@ -234,20 +237,22 @@ class JiffiesClockTest {
 
   /** A stamp of somebody else's would have put the begin of jiffies too early, for good. */
   @Test
-  void aScratchTableThatOthersWriteToIsNotReadBeforeTheirStamps() throws Exception {
+  void scratchTableReadingIsNotTimestampedBeforeAConcurrentWrite() throws Exception {
     SharedTable files = new SharedTable();
 
-    JiffiesReader.Reading reading = new ScratchTable(files, "S", JiffiesWidth.BITS_64).read();
+    JiffiesReader.Reading reading =
+        new ScratchTableJiffiesReader(files, "S", JiffiesWidth.BITS_64).read();
 
     assertThat(reading.jiffies()).isEqualTo(7);
     assertThat(reading.nanos() - files.stampedAt).isNotNegative();
   }
 
   @Test
-  void theSecondWayIsTakenWhereTheFirstIsBarred(@TempDir Path dir) throws Exception {
-    SteadyKernel kernel = new SteadyKernel(250, 4_294_000_000L);
+  void fallsBackToTheSecondReaderIfTheFirstFails(@TempDir Path dir) throws Exception {
+    FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
     JiffiesClock clock =
-        new JiffiesClock(List.of(new TimerList(dir.resolve("none")), kernel), JiffiesWidth.BITS_64);
+        new JiffiesClock(
+            List.of(new TimerListJiffiesReader(dir.resolve("none")), kernel), JiffiesWidth.BITS_64);
 
     JiffiesMoment moment = clock.moment();
 
@@ -257,8 +262,8 @@ class JiffiesClockTest {
 
   /** An emulated machine on a busy host was 22 ms off and said that it was good to 4 ms. */
   @Test
-  void aCounterThatIsLateForAWhileIsNotTakenForExact() throws Exception {
-    SteadyKernel kernel = SteadyKernel.sinceBoot(250);
+  void temporarilyLateCounterIncreasesTheErrorEstimate() throws Exception {
+    FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
     kernel.jump(30_000_000);
     kernel.afterReadings(1 + JiffiesClock.READINGS / 2, () -> kernel.jump(-30_000_000));
 
@@ -269,8 +274,8 @@ class JiffiesClockTest {
   }
 
   @Test
-  void aWatchMeasuresAndThenLooksOn() {
-    SteadyKernel kernel = new SteadyKernel(250, 4_294_000_000L);
+  void watchCalibratesTheClockAndKeepsCheckingIt() {
+    FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
     kernel.jump(30_000_000);
     JiffiesClock clock = new JiffiesClock(List.of(kernel), JiffiesWidth.BITS_64);
     try (JiffiesWatch watch = new JiffiesWatch(clock)) {
@@ -283,8 +288,8 @@ class JiffiesClockTest {
 
   /** Its thread ended, and nobody looked after the clock any more. */
   @Test
-  void aWatchOutlivesABug() {
-    SteadyKernel kernel = new SteadyKernel(250, 4_294_000_000L);
+  void watchSurvivesAnUnexpectedException() {
+    FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
     kernel.afterReadings(
         0,
         () -> {
@@ -300,8 +305,8 @@ class JiffiesClockTest {
    * In a machine that its host kept waiting the clock was measured anew, and was 0.5 s off then.
    */
   @Test
-  void readingsThatAreLateForAWhileMoveNothing() throws Exception {
-    SteadyKernel kernel = SteadyKernel.sinceBoot(1000);
+  void temporarilyLateReadingsCauseNoRecalibration() throws Exception {
+    FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(1000);
     JiffiesClock clock = new JiffiesClock(List.of(kernel), JiffiesWidth.BITS_64);
     clock.moment();
     kernel.jump(500_000_000);
@@ -320,8 +325,8 @@ class JiffiesClockTest {
   }
 
   @Test
-  void aJumpIsMeasuredAnew() throws Exception {
-    SteadyKernel kernel = new SteadyKernel(1000, 4_294_000_000L);
+  void counterJumpCausesRecalibration() throws Exception {
+    FakeJiffiesReader kernel = new FakeJiffiesReader(1000, 4_294_000_000L);
     JiffiesClock clock =
         new JiffiesClock(List.of(kernel), JiffiesWidth.BITS_64, Duration.ofMillis(500));
     clock.moment();
@@ -384,9 +389,10 @@ class JiffiesClockTest {
    * An election interrupts a standby's write, and that must not raise a warning about the clock.
    */
   @Test
-  void anInterruptIsNotTakenForAnUnreadableClock(@TempDir Path directory) throws Exception {
+  void interruptIsNotReportedAsAnUnreadableClock(@TempDir Path directory) throws Exception {
     Path list = Files.writeString(directory.resolve("timer_list"), "now at 1 nsecs\njiffies: 1\n");
-    JiffiesClock clock = new JiffiesClock(List.of(new TimerList(list)), JiffiesWidth.BITS_64);
+    JiffiesClock clock =
+        new JiffiesClock(List.of(new TimerListJiffiesReader(list)), JiffiesWidth.BITS_64);
 
     Thread.currentThread().interrupt();
 

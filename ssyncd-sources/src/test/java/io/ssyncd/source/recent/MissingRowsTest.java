@@ -15,112 +15,125 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MissingRowsTest extends RecentSourceFixture {
   @Test
   void aRowThatVanishesWhileOthersStayIsDeleted() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
-    files.set("T", Rows.print(B, 64, then));
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    files.set("T", ParsedRecentRows.formatRow(B, 64, then));
 
-    await().until(() -> held(A) == null);
-    assertThat(intake.offered()).containsExactly(new Mutation.Delete(key(A)));
-    assertThat(held(B)).isNotNull();
+    await().until(() -> replicatedEntry(A) == null);
+    assertThat(intake.offeredMutations()).containsExactly(new Mutation.Delete(key(A)));
+    assertThat(replicatedEntry(B)).isNotNull();
   }
 
   /** Taken for an accident, it was written back: who was let in again was blocked again. */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 9})
-  void whatIsTakenOutOfATableLeavesTheClusterThoughItWasTheLast(int rows) {
+  void removingAllRowsDeletesTheirRecords(int rows) {
     startWith(
         IntStream.range(0, rows)
-            .mapToObj(i -> Rows.print(Rows.v4(10, 1, 0, i), 0, then))
+            .mapToObj(i -> ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 1, 0, i), 0, then))
             .toArray(String[]::new));
     files.set("T");
 
-    await().until(() -> held() == 0);
-    looked();
-    assertThat(intake.replacements()).isZero();
-    assertThat(intake.offered()).hasSize(rows).allMatch(m -> m instanceof Mutation.Delete);
+    await().until(() -> replicatedCount() == 0);
+    awaitTwoPolls();
+    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.offeredMutations()).hasSize(rows).allMatch(m -> m instanceof Mutation.Delete);
     assertThat(source.status().warnings()).isEmpty();
   }
 
   @Test
-  void whoIsTakenOutWhileAnotherComesStaysOut() {
-    startWith(Rows.print(A, 0, then));
-    files.set("T", Rows.print(B, 0, then + 1));
+  void rowRemovedWhileAnotherIsAddedIsDeleted() {
+    startWith(ParsedRecentRows.formatRow(A, 0, then));
+    files.set("T", ParsedRecentRows.formatRow(B, 0, then + 1));
 
-    await().until(() -> held(A) == null && held(B) != null);
-    files.set("T", Rows.print(A, 0, then + 2), Rows.print(B, 0, then + 1));
-    await().until(() -> held(A) != null);
-    assertThat(intake.replacements()).isZero();
+    await().until(() -> replicatedEntry(A) == null && replicatedEntry(B) != null);
+    files.set(
+        "T",
+        ParsedRecentRows.formatRow(A, 0, then + 2),
+        ParsedRecentRows.formatRow(B, 0, then + 1));
+    await().until(() -> replicatedEntry(A) != null);
+    assertThat(intake.replacementCount()).isZero();
   }
 
   /** The node writes, for another table's sake, and the source begins anew in the same term. */
   @Test
-  void whatIsTakenOutWhileTheSourcePausesLeavesTheClusterAsWell() {
-    startWith(Rows.print(A, 0, then), Rows.print(B, 0, then));
+  void rowRemovedWhileTheSourceIsPausedIsDeletedInTheSameTerm() {
+    startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
     table.truthFor(() -> leaderTerm[0]);
     source.stop();
-    files.set("T", Rows.print(B, 0, then));
+    files.set("T", ParsedRecentRows.formatRow(B, 0, then));
     source.start(intake);
-    await().until(() -> held(A) == null);
+    await().until(() -> replicatedEntry(A) == null);
 
     source.stop();
     leaderTerm[0] = false;
     files.set("T");
     source.start(intake);
-    looked();
-    assertThat(held(B)).as("missing in a kernel that was not the truth").isNotNull();
+    awaitTwoPolls();
+    assertThat(replicatedEntry(B)).as("missing in a kernel that was not the truth").isNotNull();
   }
 
   @Test
-  void aRowThatStayedHereWhenItsEntryWentElsewhereDoesNotBringItBack() {
+  void staleLocalRowDoesNotRestoreADeletedRecord() {
     intake.apply(new Mutation.Put(new RecentEntry(key(A), 0, System.currentTimeMillis())));
     intake.apply(new Mutation.Delete(key(A)));
-    files.set("T", Rows.print(A, 0, then), Rows.print(B, 0, then));
+    files.set("T", ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     source.start(intake);
-    await().until(() -> held(B) != null);
-    looked();
-    assertThat(held(A)).isNull();
+    await().until(() -> replicatedEntry(B) != null);
+    awaitTwoPolls();
+    assertThat(replicatedEntry(A)).isNull();
 
-    files.set("T", Rows.print(A, 0, then, kernel.jiffies() + 250), Rows.print(B, 0, then));
-    await().until(() -> held(A) != null);
+    files.set(
+        "T",
+        ParsedRecentRows.formatRow(A, 0, then, kernel.jiffies() + 250),
+        ParsedRecentRows.formatRow(B, 0, then));
+    await().until(() -> replicatedEntry(A) != null);
   }
 
   @Test
   void aRowThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
-    intake.watermark(key(A).scope(), System.currentTimeMillis());
-    files.set("T", Rows.print(A, 0, then), Rows.print(B, 0, kernel.jiffies() + 250));
+    intake.addDropWatermark(key(A).scope(), System.currentTimeMillis());
+    files.set(
+        "T",
+        ParsedRecentRows.formatRow(A, 0, then),
+        ParsedRecentRows.formatRow(B, 0, kernel.jiffies() + 250));
     source.start(intake);
-    await().until(() -> held(B) != null);
-    looked();
-    assertThat(held(A)).isNull();
+    await().until(() -> replicatedEntry(B) != null);
+    awaitTwoPolls();
+    assertThat(replicatedEntry(A)).isNull();
   }
 
   @Test
-  void aTableThatIsMadeAnewIsWrittenBackAndDeletesNothing() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
-    files.anew("T");
+  void recreatedTableIsWrittenBackAndDeletesNothing() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    files.recreate("T");
 
-    await().until(() -> intake.replacements() == 1);
-    looked();
-    assertThat(intake.offered()).isEmpty();
-    assertThat(held()).isEqualTo(2);
+    await().until(() -> intake.replacementCount() == 1);
+    awaitTwoPolls();
+    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(replicatedCount()).isEqualTo(2);
     assertThat(source.status().warnings()).extracting("code").contains("table-emptied");
   }
 
   @Test
-  void aTableMadeAnewAndFilledByTrafficBetweenTwoLooksDeletesNothing() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then, then + 1));
-    files.anew("T", Rows.print(B, 64, then + 500), Rows.print(C, 64, then + 501));
+  void tableRecreatedAndRefilledBetweenPollsDeletesNothing() {
+    startWith(
+        ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then, then + 1));
+    files.recreate(
+        "T",
+        ParsedRecentRows.formatRow(B, 64, then + 500),
+        ParsedRecentRows.formatRow(C, 64, then + 501));
 
-    await().until(() -> intake.replacements() == 1);
-    looked();
-    assertThat(held()).isEqualTo(3);
-    assertThat(intake.offered()).allMatch(m -> m instanceof Mutation.Put);
+    await().until(() -> intake.replacementCount() == 1);
+    awaitTwoPolls();
+    assertThat(replicatedCount()).isEqualTo(3);
+    assertThat(intake.offeredMutations()).allMatch(m -> m instanceof Mutation.Put);
   }
 
   @Test
-  void aTableThatIsClearedOnPurposeTakesWhatWasSaidOfItAlong() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
+  void deliberateClearDeletesTheTablesRecordsWithoutAWarning() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     KernelTable table = tables.table("T");
     table.lock().lock();
     try {
@@ -130,49 +143,50 @@ class MissingRowsTest extends RecentSourceFixture {
     } finally {
       table.lock().unlock();
     }
-    looked();
+    awaitTwoPolls();
 
-    assertThat(intake.offered()).containsExactly(new Mutation.ClearScope(Scope.table("T")));
-    assertThat(held()).isZero();
-    assertThat(intake.replacements()).isZero();
+    assertThat(intake.offeredMutations())
+        .containsExactly(new Mutation.ClearScope(Scope.table("T")));
+    assertThat(replicatedCount()).isZero();
+    assertThat(intake.replacementCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }
 
   @Test
   void aTableThatStaysEmptyIsWrittenBackOnce() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
-    files.anew("T");
-    await().until(() -> intake.replacements() == 1);
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    files.recreate("T");
+    await().until(() -> intake.replacementCount() == 1);
 
     source.stop();
     source.start(intake);
-    looked();
-    assertThat(intake.replacements()).isEqualTo(1);
-    assertThat(held()).isEqualTo(2);
+    awaitTwoPolls();
+    assertThat(intake.replacementCount()).isEqualTo(1);
+    assertThat(replicatedCount()).isEqualTo(2);
   }
 
   @Test
-  void aTableThatIsMadeAnewAgainAndAgainIsNotWrittenBackEachTime() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
+  void repeatedlyRecreatedTableIsNotWrittenBackEachTime() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     for (int i = 0; i < 5; i++) {
-      files.anew("T");
-      looked();
-      files.set("T", Rows.print(A, 64, then + i));
-      looked();
+      files.recreate("T");
+      awaitTwoPolls();
+      files.set("T", ParsedRecentRows.formatRow(A, 64, then + i));
+      awaitTwoPolls();
     }
-    assertThat(intake.replacements()).isEqualTo(1);
-    assertThat(held()).isEqualTo(2);
+    assertThat(intake.replacementCount()).isEqualTo(1);
+    assertThat(replicatedCount()).isEqualTo(2);
   }
 
   @Test
   void aModuleThatIsUnloadedDeletesNothing() {
-    startWith(Rows.print(A, 64, then));
-    files.loaded(false);
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
+    files.setModuleLoaded(false);
 
     await().until(() -> !source.status().connected());
     assertThat(source.status().warnings()).extracting("code").contains("xt-recent-missing");
-    files.loaded(true);
-    await().until(() -> source.status().connected() && intake.replacements() == 1);
-    assertThat(held()).isEqualTo(1);
+    files.setModuleLoaded(true);
+    await().until(() -> source.status().connected() && intake.replacementCount() == 1);
+    assertThat(replicatedCount()).isEqualTo(1);
   }
 }

@@ -17,13 +17,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A source that reads tables of text, and a table of the cluster that takes what it reports. */
 abstract class RecentSourceFixture {
-  static final RecentAddress A = Rows.v4(10, 0, 0, 1);
-  static final RecentAddress B = Rows.v4(10, 0, 0, 2);
-  static final RecentAddress C = Rows.v4(10, 0, 0, 3);
+  static final RecentAddress A = ParsedRecentRows.v4(10, 0, 0, 1);
+  static final RecentAddress B = ParsedRecentRows.v4(10, 0, 0, 2);
+  static final RecentAddress C = ParsedRecentRows.v4(10, 0, 0, 3);
   static final RecentAddress SIX = new RecentAddress(true, 0xfd00L << 48, 6);
 
-  final TextTables files = new TextTables();
-  final SteadyKernel kernel = SteadyKernel.sinceBoot(250);
+  final FakeRecentTableFiles files = new FakeRecentTableFiles();
+  final FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
   final TableIntake intake = new TableIntake();
   KernelTables tables;
   RecentSource source;
@@ -55,24 +55,24 @@ abstract class RecentSourceFixture {
     return new RecentKey("T", address.toBytes());
   }
 
-  RecentEntry held(RecentAddress address) {
+  RecentEntry replicatedEntry(RecentAddress address) {
     return (RecentEntry) intake.table().get(key(address));
   }
 
-  int held() {
+  int replicatedCount() {
     return intake.table().counts().getOrDefault(Scope.table("T"), 0);
   }
 
   void startWith(String... rows) {
     files.set("T", rows);
     source.start(intake);
-    await().until(() -> held() == rows.length);
-    looked();
-    intake.forget();
+    await().until(() -> replicatedCount() == rows.length);
+    awaitTwoPolls();
+    intake.clearOfferedMutations();
   }
 
   /** Two more looks at the table have begun and ended. */
-  void looked() {
+  void awaitTwoPolls() {
     KernelTable table = tables.table("T");
     long now = readings(table);
     await().until(() -> readings(table) > now + 3);
@@ -81,7 +81,7 @@ abstract class RecentSourceFixture {
   static long readings(KernelTable table) {
     table.lock().lock();
     try {
-      return table.readings;
+      return table.scanCount;
     } finally {
       table.lock().unlock();
     }

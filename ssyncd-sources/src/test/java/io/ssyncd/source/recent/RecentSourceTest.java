@@ -19,47 +19,50 @@ import org.junit.jupiter.api.Test;
 class RecentSourceTest extends RecentSourceFixture {
   @Test
   void rowsOfBothFamiliesAreReported() {
-    startWith(Rows.print(A, 64, then, then + 250), Rows.print(SIX, 63, then));
+    startWith(
+        ParsedRecentRows.formatRow(A, 64, then, then + 250),
+        ParsedRecentRows.formatRow(SIX, 63, then));
 
-    assertThat(held(A).ttl()).isEqualTo(64);
-    assertThat(held(A).stampMs(1) - held(A).stampMs(0)).isBetween(999L, 1001L);
-    assertThat(held(SIX).key().isIpv6()).isTrue();
+    assertThat(replicatedEntry(A).ttl()).isEqualTo(64);
+    assertThat(replicatedEntry(A).stampMs(1) - replicatedEntry(A).stampMs(0))
+        .isBetween(999L, 1001L);
+    assertThat(replicatedEntry(SIX).key().isIpv6()).isTrue();
   }
 
   @Test
-  void defect5StampsAreWallClockAndNeverJiffies() {
+  void reportsWallClockTimestampsInsteadOfJiffies() {
     long before = System.currentTimeMillis();
-    startWith(Rows.print(A, 64, then));
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
 
-    assertThat(before - held(A).lastSeenMs()).isBetween(59_980L, 60_020L);
+    assertThat(before - replicatedEntry(A).lastSeenMs()).isBetween(59_980L, 60_020L);
   }
 
   @Test
-  void whatDoesNotChangeIsReportedOnce() {
-    startWith(Rows.print(A, 64, then));
-    looked();
+  void unchangedRowIsReportedOnce() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
+    awaitTwoPolls();
 
-    assertThat(intake.offered()).isEmpty();
+    assertThat(intake.offeredMutations()).isEmpty();
   }
 
   @Test
-  void defect14AFullTurnOfTheRingIsSeen() {
+  void detectsAFullWrapOfTheTimestampRing() {
     long[] ring = LongStream.range(then, then + 32).toArray();
-    startWith(Rows.ring(A, 64, then + 31, 32, ring));
+    startWith(ParsedRecentRows.formatRingRow(A, 64, then + 31, 32, ring));
 
     long[] turned = LongStream.range(then + 32, then + 64).toArray();
-    files.set("T", Rows.ring(A, 64, then + 63, 32, turned));
+    files.set("T", ParsedRecentRows.formatRingRow(A, 64, then + 63, 32, turned));
 
-    await().until(() -> !intake.offered().isEmpty());
-    assertThat(held(A).lastSeenMs()).isBetween(0L, System.currentTimeMillis());
-    assertThat(held(A).stamps()).isEqualTo(32);
-    assertThat(intake.offered()).hasSize(1).first().isInstanceOf(Mutation.Put.class);
+    await().until(() -> !intake.offeredMutations().isEmpty());
+    assertThat(replicatedEntry(A).lastSeenMs()).isBetween(0L, System.currentTimeMillis());
+    assertThat(replicatedEntry(A).stamps()).isEqualTo(32);
+    assertThat(intake.offeredMutations()).hasSize(1).first().isInstanceOf(Mutation.Put.class);
   }
 
   @Test
-  void aTableThatIsGoneIsAWarningUntilItComesBack() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
-    files.set("U", Rows.print(A, 64, then));
+  void warnsAboutAMissingTableUntilItReturns() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    files.set("U", ParsedRecentRows.formatRow(A, 64, then));
     files.drop("T");
 
     await()
@@ -68,25 +71,25 @@ class RecentSourceTest extends RecentSourceFixture {
                 assertThat(source.status().warnings())
                     .extracting("code")
                     .contains("table-missing"));
-    assertThat(held()).isEqualTo(2);
-    assertThat(intake.replacements()).isZero();
+    assertThat(replicatedCount()).isEqualTo(2);
+    assertThat(intake.replacementCount()).isZero();
 
     files.set("T");
-    await().until(() -> intake.replacements() == 1);
+    await().until(() -> intake.replacementCount() == 1);
     await()
         .untilAsserted(
             () ->
                 assertThat(source.status().warnings())
                     .extracting("code")
                     .doesNotContain("table-missing"));
-    assertThat(held()).isEqualTo(2);
+    assertThat(replicatedCount()).isEqualTo(2);
   }
 
   @Test
-  void whatAnotherKindTakesInIsNotMissing() {
-    startWith(Rows.print(A, 64, then));
+  void doesNotWarnAboutAMissingTableThatAnotherSinkWrites() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
     tables.takenInElsewhere(Scope.table("T")::equals);
-    files.loaded(false);
+    files.setModuleLoaded(false);
     await().until(() -> !source.status().connected());
     await().during(Duration.ofMillis(100)).until(() -> source.status().warnings(), List::isEmpty);
 
@@ -96,28 +99,28 @@ class RecentSourceTest extends RecentSourceFixture {
 
   /** A follower's was shown as if there were none. */
   @Test
-  void aSourceThatDoesNotRunSaysWhetherThereAreTables() {
+  void sourceThatIsNotStartedReportsWhetherXtRecentIsLoaded() {
     assertThat(source.status().connected()).isTrue();
-    files.loaded(false);
+    files.setModuleLoaded(false);
     assertThat(source.status().connected()).isFalse();
     assertThat(source.status().warnings()).isEmpty();
   }
 
   @Test
-  void theTroubleWithATableGoesWithTheTable() {
-    files.set("U", Rows.print(A, 64, then));
-    files.unreadable("U");
-    startWith(Rows.print(A, 64, then));
+  void unreadableTableWarningClearsWhenTheTableIsRemoved() {
+    files.set("U", ParsedRecentRows.formatRow(A, 64, then));
+    files.makeUnreadable("U");
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
     await().until(() -> warned("table-unreadable"));
 
     files.drop("U");
     await().until(() -> !warned("table-unreadable"));
-    assertThat(held()).isEqualTo(1);
+    assertThat(replicatedCount()).isEqualTo(1);
   }
 
   @Test
   void aSourceThatIsStoppedWarnsOfNothing() {
-    startWith(Rows.print(A, 64, then));
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.drop("T");
     await().until(() -> warned("table-missing"));
 
@@ -130,127 +133,139 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void aRowOfNonsenseIsCountedAndNothingIsDeletedMeanwhile() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
-    files.set("T", Rows.print(A, 64, then), "src=10.0.0.2 ttl: 64 last_s");
+  void malformedRowIsCountedAndPreventsDeletions() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    files.set("T", ParsedRecentRows.formatRow(A, 64, then), "src=10.0.0.2 ttl: 64 last_s");
     await().until(() -> source.status().malformed() > 3);
 
-    assertThat(held(B)).isNotNull();
-    assertThat(intake.offered()).isEmpty();
+    assertThat(replicatedEntry(B)).isNotNull();
+    assertThat(intake.offeredMutations()).isEmpty();
   }
 
   /** A row of nonsense was a line of the log at each look, twenty a second. */
   @Test
-  void rowsOfNonsenseDoNotFillTheLog() {
-    KernelTables quiet = new KernelTables(RecentConfig.defaults(), new TextTables());
+  void malformedRowsAreLoggedAtMostOncePerMinute() {
+    KernelTables quiet = new KernelTables(RecentConfig.defaults(), new FakeRecentTableFiles());
     long now = System.nanoTime();
 
-    assertThat(quiet.mayTell(now)).isTrue();
-    assertThat(quiet.mayTell(now + Duration.ofSeconds(59).toNanos())).isFalse();
-    assertThat(quiet.mayTell(now + Duration.ofSeconds(60).toNanos())).isTrue();
+    assertThat(quiet.tryAcquireLogPermit(now)).isTrue();
+    assertThat(quiet.tryAcquireLogPermit(now + Duration.ofSeconds(59).toNanos())).isFalse();
+    assertThat(quiet.tryAcquireLogPermit(now + Duration.ofSeconds(60).toNanos())).isTrue();
   }
 
   @Test
-  void anOlderRowIsNoNewsAtTheStartAndANewerOneIs() {
+  void startupReportsOnlyRowsNewerThanTheirRecords() {
     long now = System.currentTimeMillis();
     intake.apply(new Mutation.Put(new RecentEntry(key(A), 64, now - 1000)));
     intake.apply(new Mutation.Put(new RecentEntry(key(B), 64, now - 300_000)));
     intake.apply(new Mutation.Put(new RecentEntry(key(C), 64, now - 300_000)));
-    files.set("T", Rows.print(A, 64, then), Rows.print(B, 64, then));
+    files.set(
+        "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     source.start(intake);
 
-    await().until(() -> !intake.offered().isEmpty());
-    looked();
-    assertThat(intake.offered()).hasSize(1);
-    assertThat(held(A).lastSeenMs()).isEqualTo(now - 1000);
-    assertThat(now - held(B).lastSeenMs()).isBetween(59_000L, 61_000L);
-    assertThat(held(C)).as("missing in the kernel, kept in the cluster").isNotNull();
+    await().until(() -> !intake.offeredMutations().isEmpty());
+    awaitTwoPolls();
+    assertThat(intake.offeredMutations()).hasSize(1);
+    assertThat(replicatedEntry(A).lastSeenMs()).isEqualTo(now - 1000);
+    assertThat(now - replicatedEntry(B).lastSeenMs()).isBetween(59_000L, 61_000L);
+    assertThat(replicatedEntry(C)).as("missing in the kernel, kept in the cluster").isNotNull();
   }
 
   @Test
-  void whatThisNodeWroteIsNoNews() {
+  void rowsWrittenByThisNodeAreNotReported() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000, now - 4000);
     intake.apply(new Mutation.Put(entry));
     long written = kernel.jiffies();
     tables.table("T").written(RecentRow.of(A, 0, written), entry);
-    files.set("T", Rows.print(A, 0, written));
+    files.set("T", ParsedRecentRows.formatRow(A, 0, written));
     source.start(intake);
 
-    looked();
-    assertThat(intake.offered()).isEmpty();
+    awaitTwoPolls();
+    assertThat(intake.offeredMutations()).isEmpty();
 
     long later = kernel.jiffies() + 1;
-    files.set("T", Rows.print(A, 64, written, later));
-    await().until(() -> !intake.offered().isEmpty());
-    assertThat(held(A).stamps()).as("the hits before the write, and the new one").isEqualTo(3);
-    assertThat(held(A).stampMs(0)).isEqualTo(now - 5000);
-    assertThat(held(A).stampMs(1)).isEqualTo(now - 4000);
-    assertThat(held(A).ttl()).isEqualTo(64);
+    files.set("T", ParsedRecentRows.formatRow(A, 64, written, later));
+    await().until(() -> !intake.offeredMutations().isEmpty());
+    assertThat(replicatedEntry(A).stamps())
+        .as("the hits before the write, and the new one")
+        .isEqualTo(3);
+    assertThat(replicatedEntry(A).stampMs(0)).isEqualTo(now - 5000);
+    assertThat(replicatedEntry(A).stampMs(1)).isEqualTo(now - 4000);
+    assertThat(replicatedEntry(A).ttl()).isEqualTo(64);
   }
 
   @Test
-  void whatAnEarlierLifeOfThisNodeWroteIsNoNews() {
+  void rowsWrittenBeforeADaemonRestartAreNotReported() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000);
     intake.apply(new Mutation.Put(entry));
-    files.set("T", Rows.print(A, 0, kernel.jiffies()));
+    files.set("T", ParsedRecentRows.formatRow(A, 0, kernel.jiffies()));
     source.start(intake);
 
-    looked();
-    assertThat(intake.offered()).isEmpty();
-    assertThat(held(A)).isEqualTo(entry);
+    awaitTwoPolls();
+    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(replicatedEntry(A)).isEqualTo(entry);
   }
 
   @Test
   void changesThatTheIntakeDroppedAreFoundAgain() {
-    startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
-    intake.full(true);
-    files.set("T", Rows.print(A, 64, then, then + 9), Rows.print(C, 64, then));
+    startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    intake.setFull(true);
+    files.set(
+        "T",
+        ParsedRecentRows.formatRow(A, 64, then, then + 9),
+        ParsedRecentRows.formatRow(C, 64, then));
     long events = source.status().events();
     await().until(() -> source.status().events() > events);
-    intake.full(false);
+    intake.setFull(false);
     source.resync();
 
-    await().until(() -> held(C) != null && held(A).stamps() == 2 && held(B) == null);
+    await()
+        .until(
+            () ->
+                replicatedEntry(C) != null
+                    && replicatedEntry(A).stamps() == 2
+                    && replicatedEntry(B) == null);
   }
 
   @Test
   void nothingIsReportedAfterAStop() {
-    startWith(Rows.print(A, 64, then));
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
     source.stop();
-    files.set("T", Rows.print(A, 64, then, then + 1));
+    files.set("T", ParsedRecentRows.formatRow(A, 64, then, then + 1));
     source.resync();
 
-    assertThat(intake.offered()).isEmpty();
+    assertThat(intake.offeredMutations()).isEmpty();
   }
 
   @Test
-  void entriesAreCutToWhatARecordHolds() {
+  void timestampsAreTruncatedToTheRecordLimit() {
     long[] stamps = LongStream.range(then, then + 5000).toArray();
-    startWith(Rows.print(A, 64, stamps));
+    startWith(ParsedRecentRows.formatRow(A, 64, stamps));
 
-    assertThat(held(A).stamps()).isEqualTo(RecentEntry.MAX_STAMPS);
-    assertThat(held(A).lastSeenMs() - held(A).stampMs(0)).isBetween(16_370L, 16_390L);
+    assertThat(replicatedEntry(A).stamps()).isEqualTo(RecentEntry.MAX_STAMPS);
+    assertThat(replicatedEntry(A).lastSeenMs() - replicatedEntry(A).stampMs(0))
+        .isBetween(16_370L, 16_390L);
     assertThat(source.status().warnings())
         .singleElement()
         .satisfies(w -> assertThat(w.code() + w.text()).matches("table-hits.*\\bT\\b.*4096.*"));
 
-    files.set("T", Rows.print(A, 64, then));
+    files.set("T", ParsedRecentRows.formatRow(A, 64, then));
     await().until(() -> !warned("table-hits"));
   }
 
   @Test
-  void onlyChosenTablesAreSeen() {
+  void readsOnlyConfiguredTables() {
     RecentConfig config =
         RecentConfig.defaults()
             .withInterval(Duration.ofMillis(20))
             .withTables(List.of("_*_sessions", "T"))
             .withScratchTable("T");
     source = new RecentSource(new KernelTables(config, files, tables.clock()));
-    files.set("T", Rows.print(A, 64, then));
-    files.set("_f_0x1_sessions", Rows.print(A, 64, then));
-    files.set("other", Rows.print(A, 64, then));
+    files.set("T", ParsedRecentRows.formatRow(A, 64, then));
+    files.set("_f_0x1_sessions", ParsedRecentRows.formatRow(A, 64, then));
+    files.set("other", ParsedRecentRows.formatRow(A, 64, then));
     source.start(intake);
 
     await().until(() -> !intake.table().counts().isEmpty());
@@ -259,89 +274,94 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void aTableFullOfNewerRowsHasTurnedOverAndWasNotEmptied() {
+  void fullTableOfNewerRowsCountsAsEvictionAndIsNotWrittenBack() {
     String[] old =
         IntStream.range(0, 100)
-            .mapToObj(i -> Rows.print(Rows.v4(10, 1, 0, i), 64, then))
+            .mapToObj(i -> ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 1, 0, i), 64, then))
             .toArray(String[]::new);
     String[] fresh =
         IntStream.range(0, 100)
-            .mapToObj(i -> Rows.print(Rows.v4(10, 2, 0, i), 64, then + 5))
+            .mapToObj(
+                i -> ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 2, 0, i), 64, then + 5))
             .toArray(String[]::new);
     startWith(old);
     files.set("T", fresh);
 
-    await().until(() -> intake.offered().size() == 200);
-    assertThat(held()).isEqualTo(100);
-    assertThat(intake.replacements()).isZero();
+    await().until(() -> intake.offeredMutations().size() == 200);
+    assertThat(replicatedCount()).isEqualTo(100);
+    assertThat(intake.replacementCount()).isZero();
   }
 
   /** The single reader was in a table of 100,000 rows for seconds, and all others waited. */
   @Test
   void aNewClientDoesNotWaitForALongTableThatIsBeingRead() {
-    files.set("LONG", Rows.print(A, 64, then));
-    startWith(Rows.print(A, 64, then));
-    files.endless("LONG");
-    await().until(() -> "LONG".equals(files.underWay()));
+    files.set("LONG", ParsedRecentRows.formatRow(A, 64, then));
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
+    files.makeReadEndless("LONG");
+    await().until(() -> "LONG".equals(files.tableBeingRead()));
 
-    files.set("T", Rows.print(A, 64, then), Rows.print(B, 64, then));
-    await().until(() -> held(B) != null);
-    assertThat(files.underWay()).isEqualTo("LONG");
+    files.set(
+        "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+    await().until(() -> replicatedEntry(B) != null);
+    assertThat(files.tableBeingRead()).isEqualTo("LONG");
 
-    files.endless(null);
-    files.set("LONG", Rows.print(C, 64, then));
+    files.makeReadEndless(null);
+    files.set("LONG", ParsedRecentRows.formatRow(C, 64, then));
     await().until(() -> intake.table().get(new RecentKey("LONG", C.toBytes())) != null);
   }
 
   /** The look that is under way may have passed the place of the new row: it is no answer. */
   @Test
-  void aHintThatComesDuringALookIsAnsweredByTheNextOne() throws Exception {
+  void hintDuringAPollTriggersAnotherPoll() throws Exception {
     RecentConfig config = tables.config().withInterval(Duration.ofMinutes(1));
     tables = new KernelTables(config, files, tables.clock());
     SourceHealth health = new SourceHealth();
-    SilentConntrack silence = new SilentConntrack(() -> false, health, SilentConntrack.SWITCH);
-    RecentSession session = new RecentSession(tables, intake, health, new WriteBack(), silence);
-    files.set("T", Rows.print(A, 64, then));
+    MissingConntrackEventsCheck silence =
+        new MissingConntrackEventsCheck(
+            () -> false, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
+    RecentPoller session = new RecentPoller(tables, intake, health, new WriteBack(), silence);
+    files.set("T", ParsedRecentRows.formatRow(A, 64, then));
     Thread thread = new Thread(session);
     thread.start();
     try {
       // Until its pauses are those of the interval.
       await()
           .until(() -> hinted(session, readings(tables.table("T")) > PollSchedule.LOOKS_WEIGHED));
-      files.endless("T");
-      await().until(() -> hinted(session, "T".equals(files.underWay())));
-      files.set("T", Rows.print(A, 64, then), Rows.print(B, 64, then));
-      int pieces = files.pieces();
-      session.hint();
-      await().until(() -> files.pieces() > pieces + 30);
-      assertThat(held(B)).isNull();
-      files.endless(null);
+      files.makeReadEndless("T");
+      await().until(() -> hinted(session, "T".equals(files.tableBeingRead())));
+      files.set(
+          "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
+      int pieces = files.chunksDelivered();
+      session.requestEarlyScan();
+      await().until(() -> files.chunksDelivered() > pieces + 30);
+      assertThat(replicatedEntry(B)).isNull();
+      files.makeReadEndless(null);
 
-      await().until(() -> held(B) != null);
+      await().until(() -> replicatedEntry(B) != null);
     } finally {
-      files.endless(null);
+      files.makeReadEndless(null);
       session.stop();
       thread.join();
     }
   }
 
-  private static boolean hinted(RecentSession session, boolean enough) {
+  private static boolean hinted(RecentPoller session, boolean enough) {
     if (!enough) {
-      session.hint();
+      session.requestEarlyScan();
     }
     return enough;
   }
 
   @Test
-  void howOftenTheDearestTableIsReadIsShown() {
-    startWith(Rows.print(A, 64, then));
+  void metricsShowPollCostAndInterval() {
+    startWith(ParsedRecentRows.formatRow(A, 64, then));
 
-    await().until(() -> figure("recent_looks") > 1);
-    await().until(() -> figure("recent_look_seconds") > 0);
-    assertThat(figure("recent_pause_seconds")).isPositive();
+    await().until(() -> metric("recent_looks") > 1);
+    await().until(() -> metric("recent_look_seconds") > 0);
+    assertThat(metric("recent_pause_seconds")).isPositive();
   }
 
-  private double figure(String name) {
+  private double metric(String name) {
     return source.figures().stream()
         .filter(each -> each.name().equals(name))
         .findFirst()

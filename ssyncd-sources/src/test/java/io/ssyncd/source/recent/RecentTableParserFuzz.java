@@ -8,9 +8,9 @@ import com.code_intelligence.jazzer.mutation.annotation.NotNull;
 /** Any text is rows and errors, the same in pieces as at once, and a row read is a row printed. */
 class RecentTableParserFuzz {
   @FuzzTest(maxDuration = "5s")
-  void anyText(byte @NotNull [] text) {
-    Rows whole = Rows.of(text, Integer.MAX_VALUE);
-    Rows pieces = Rows.of(text, 1 + text.length / 3);
+  void parsesArbitraryInputIdenticallyInChunksAndAtOnce(byte @NotNull [] text) {
+    ParsedRecentRows whole = ParsedRecentRows.of(text, Integer.MAX_VALUE);
+    ParsedRecentRows pieces = ParsedRecentRows.of(text, 1 + text.length / 3);
     assertThat(pieces.rows).isEqualTo(whole.rows);
     assertThat(pieces.malformed).isEqualTo(whole.malformed);
 
@@ -20,7 +20,10 @@ class RecentTableParserFuzz {
         stamps[i] = row.stamp(i);
       }
       if (stamps.length <= 65_536) {
-        assertThat(Rows.of(Rows.print(row.address(), row.ttl(), stamps)).rows).hasSize(1);
+        assertThat(
+                ParsedRecentRows.of(ParsedRecentRows.formatRow(row.address(), row.ttl(), stamps))
+                    .rows)
+            .hasSize(1);
       }
     }
   }

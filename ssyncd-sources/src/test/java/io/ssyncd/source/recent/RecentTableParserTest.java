@@ -20,21 +20,21 @@ class RecentTableParserTest {
       """;
 
   @Test
-  void recordedRowsOfBothFamilies() {
-    Rows read = Rows.of(RECORDED);
+  void parsesRecordedIpv4AndIpv6Rows() {
+    ParsedRecentRows read = ParsedRecentRows.of(RECORDED);
 
     assertThat(read.malformed).isEmpty();
     assertThat(read.rows)
         .containsExactly(
-            RecentRow.of(Rows.v4(10, 0, 0, 1), 64, 4295412904L),
-            RecentRow.of(Rows.v4(10, 0, 0, 2), 0, 4295412800L, 4295412904L),
+            RecentRow.of(ParsedRecentRows.v4(10, 0, 0, 1), 64, 4295412904L),
+            RecentRow.of(ParsedRecentRows.v4(10, 0, 0, 2), 0, 4295412800L, 4295412904L),
             RecentRow.of(new RecentAddress(true, 0xfe80L << 48, 1), 255, 4295244092L));
   }
 
   @Test
-  void defect4RowsOfIpv6AreRead() {
-    Rows read =
-        Rows.of(
+  void parsesIpv6Rows() {
+    ParsedRecentRows read =
+        ParsedRecentRows.of(
             "src=2001:0db8:0000:0000:00ff:0000:0000:beef ttl: 64 last_seen: 7 oldest_pkt: 1 7\n");
 
     assertThat(read.rows).hasSize(1);
@@ -47,18 +47,23 @@ class RecentTableParserTest {
   }
 
   @Test
-  void aRingIsTurnedSoThatTheOldestStampComesFirst() {
-    Rows read = Rows.of(Rows.ring(Rows.v4(1, 2, 3, 4), 64, 12, 2, 11, 12, 7, 8, 9, 10));
+  void rotatesRingBufferSoOldestTimestampIsFirst() {
+    ParsedRecentRows read =
+        ParsedRecentRows.of(
+            ParsedRecentRows.formatRingRow(
+                ParsedRecentRows.v4(1, 2, 3, 4), 64, 12, 2, 11, 12, 7, 8, 9, 10));
 
     assertThat(read.rows)
-        .containsExactly(RecentRow.of(Rows.v4(1, 2, 3, 4), 64, 7, 8, 9, 10, 11, 12));
+        .containsExactly(RecentRow.of(ParsedRecentRows.v4(1, 2, 3, 4), 64, 7, 8, 9, 10, 11, 12));
   }
 
   @Test
-  void anIndexOfZeroOfALargeRingHasItsNewestStampInLastSeenAlone() {
+  void takesNewestTimestampFromLastSeenWhenLargeRingIndexIsZero() {
     long[] printed = new long[255];
     Arrays.setAll(printed, i -> 1000 + i);
-    Rows read = Rows.of(Rows.ring(Rows.v4(1, 2, 3, 4), 64, 1255, 0, printed));
+    ParsedRecentRows read =
+        ParsedRecentRows.of(
+            ParsedRecentRows.formatRingRow(ParsedRecentRows.v4(1, 2, 3, 4), 64, 1255, 0, printed));
 
     assertThat(read.rows.get(0).stamps()).isEqualTo(256);
     assertThat(read.rows.get(0).stamp(0)).isEqualTo(1000);
@@ -66,17 +71,24 @@ class RecentTableParserTest {
   }
 
   @Test
-  void stampsMayRepeatAndFillAllBits() {
-    Rows read = Rows.of(Rows.ring(Rows.v4(1, 2, 3, 4), 64, -1L, 4, -3L, -3L, -2L, -1L));
+  void acceptsRepeatedAndFull64BitTimestamps() {
+    ParsedRecentRows read =
+        ParsedRecentRows.of(
+            ParsedRecentRows.formatRingRow(
+                ParsedRecentRows.v4(1, 2, 3, 4), 64, -1L, 4, -3L, -3L, -2L, -1L));
 
-    assertThat(read.rows).containsExactly(RecentRow.of(Rows.v4(1, 2, 3, 4), 64, -3, -3, -2, -1));
+    assertThat(read.rows)
+        .containsExactly(RecentRow.of(ParsedRecentRows.v4(1, 2, 3, 4), 64, -3, -3, -2, -1));
   }
 
   @Test
-  void stampsOutOfOrderAreSorted() {
-    Rows read = Rows.of(Rows.ring(Rows.v4(1, 2, 3, 4), 64, 30, 3, 20, 10, 30));
+  void sortsOutOfOrderTimestamps() {
+    ParsedRecentRows read =
+        ParsedRecentRows.of(
+            ParsedRecentRows.formatRingRow(ParsedRecentRows.v4(1, 2, 3, 4), 64, 30, 3, 20, 10, 30));
 
-    assertThat(read.rows).containsExactly(RecentRow.of(Rows.v4(1, 2, 3, 4), 64, 10, 20, 30));
+    assertThat(read.rows)
+        .containsExactly(RecentRow.of(ParsedRecentRows.v4(1, 2, 3, 4), 64, 10, 20, 30));
   }
 
   @ParameterizedTest
@@ -98,9 +110,9 @@ class RecentTableParserTest {
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 1,2|48|stamp is missing",
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 18446744073709551616|66|64-bit",
       })
-  void aRowOfNonsenseIsNamedAndTheOthersGoOn(String nonsense, int column, String problem) {
-    String good = Rows.print(Rows.v4(10, 0, 0, 9), 64, 5, 6);
-    Rows read = Rows.of(good + nonsense + "\n" + good);
+  void reportsMalformedRowAndParsesTheRest(String nonsense, int column, String problem) {
+    String good = ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 0, 0, 9), 64, 5, 6);
+    ParsedRecentRows read = ParsedRecentRows.of(good + nonsense + "\n" + good);
 
     assertThat(read.rows).hasSize(2);
     assertThat(read.malformed).hasSize(1);
@@ -112,11 +124,11 @@ class RecentTableParserTest {
   }
 
   @Test
-  void everyTruncationOfATableIsAnErrorAndNeverAnotherRow() {
+  void reportsTruncatedRowAsMalformedAtEveryOffset() {
     byte[] text = RECORDED.getBytes(StandardCharsets.US_ASCII);
-    Rows whole = Rows.of(RECORDED);
+    ParsedRecentRows whole = ParsedRecentRows.of(RECORDED);
     for (int length = 0; length < text.length; length++) {
-      Rows read = Rows.of(Arrays.copyOf(text, length), 7);
+      ParsedRecentRows read = ParsedRecentRows.of(Arrays.copyOf(text, length), 7);
       boolean betweenRows = length == 0 || text[length - 1] == '\n';
       assertThat(read.malformed).as("%d bytes", length).hasSize(betweenRows ? 0 : 1);
       assertThat(read.rows).isEqualTo(whole.rows.subList(0, read.rows.size()));
@@ -125,11 +137,11 @@ class RecentTableParserTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 64, 4096})
-  void drawnRowsComeBackInPiecesOfAnySize(int piece) {
+  void parsesRandomRowsInChunksOfAnySize(int piece) {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     StringBuilder text = new StringBuilder();
-    Rows expected = new Rows();
+    ParsedRecentRows expected = new ParsedRecentRows();
     for (int i = 0; i < 200; i++) {
       RecentAddress address =
           random.nextBoolean()
@@ -148,26 +160,29 @@ class RecentTableParserTest {
         ring[(s + turn) % ring.length] = stamps[s];
       }
       int index = turn == 0 ? ring.length : turn;
-      text.append(Rows.ring(address, ttl, stamps[stamps.length - 1], index, ring));
+      text.append(
+          ParsedRecentRows.formatRingRow(address, ttl, stamps[stamps.length - 1], index, ring));
       expected.rows.add(RecentRow.of(address, ttl, stamps));
     }
 
-    Rows read = Rows.of(text.toString().getBytes(StandardCharsets.US_ASCII), piece);
+    ParsedRecentRows read =
+        ParsedRecentRows.of(text.toString().getBytes(StandardCharsets.US_ASCII), piece);
 
     assertThat(read.malformed).as("-Dssyncd.seed=%d", seed).isEmpty();
     assertThat(read.rows).as("-Dssyncd.seed=%d", seed).isEqualTo(expected.rows);
   }
 
   @Test
-  void aRowWithoutEndIsBounded() {
-    Rows rows = new Rows();
+  void rejectsRowLongerThanTheSizeLimit() {
+    ParsedRecentRows rows = new ParsedRecentRows();
     RecentTableParser parser = new RecentTableParser("T", JiffiesWidth.BITS_64, rows);
     byte[] endless = "1".repeat(64 * 1024).getBytes(StandardCharsets.US_ASCII);
     for (int sent = 0; sent <= 3 * RecentTableParser.MAX_ROW_BYTES; sent += endless.length) {
       parser.feed(endless, 0, endless.length);
     }
     byte[] next =
-        ("\n" + Rows.print(Rows.v4(1, 1, 1, 1), 1, 1)).getBytes(StandardCharsets.US_ASCII);
+        ("\n" + ParsedRecentRows.formatRow(ParsedRecentRows.v4(1, 1, 1, 1), 1, 1))
+            .getBytes(StandardCharsets.US_ASCII);
     parser.feed(next, 0, next.length);
     parser.end();
 
@@ -178,10 +193,11 @@ class RecentTableParserTest {
   }
 
   @Test
-  void theLargestRingIsRead() {
+  void parsesRowWithMaximumNumberOfTimestamps() {
     long[] ring = new long[65_536];
     Arrays.setAll(ring, i -> Long.MAX_VALUE + i);
-    Rows read = Rows.of(Rows.print(Rows.v4(1, 1, 1, 1), 1, ring));
+    ParsedRecentRows read =
+        ParsedRecentRows.of(ParsedRecentRows.formatRow(ParsedRecentRows.v4(1, 1, 1, 1), 1, ring));
 
     assertThat(read.malformed).isEmpty();
     assertThat(read.rows.get(0).stamps()).isEqualTo(65_536);

@@ -23,9 +23,9 @@ final class Balancer implements AutoCloseable {
   private final String name;
   private final String address;
   private final Path directory;
-  private final Disk runDirectory;
-  private final Disk dataDisk;
-  private final Daemon daemon;
+  private final TmpfsDisk runDirectory;
+  private final TmpfsDisk dataDisk;
+  private final BalancerDaemon daemon;
   private final KeepalivedProcess keepalived;
   private final Proxy pound;
   private boolean keepalivedRuns;
@@ -35,7 +35,7 @@ final class Balancer implements AutoCloseable {
    *
    * @param number from 1
    */
-  Balancer(Testbed.Setup setup, BalancerNetwork network, int number, Path clusterDirectory)
+  Balancer(MishapTestbed.Setup setup, BalancerNetwork network, int number, Path clusterDirectory)
       throws IOException, InterruptedException {
     Host host = network.hosts().get(number - 1);
     this.network = network;
@@ -43,9 +43,9 @@ final class Balancer implements AutoCloseable {
     this.name = "lb" + number;
     this.address = host.address();
     this.directory = Files.createDirectories(clusterDirectory.resolve(name));
-    Files.writeString(directory.resolve("farm.nft"), Farms.nftRules(setup.distribution()));
-    Files.writeString(directory.resolve("farm.iptables"), Farms.iptablesRules());
-    this.daemon = new Daemon(setup, host, name, directory);
+    Files.writeString(directory.resolve("farm.nft"), MishapFarms.nftRules(setup.distribution()));
+    Files.writeString(directory.resolve("farm.iptables"), MishapFarms.iptablesRules());
+    this.daemon = new BalancerDaemon(setup, host, name, directory);
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
             .configure(
@@ -54,10 +54,10 @@ final class Balancer implements AutoCloseable {
     Path pounds = Files.createDirectories(directory.resolve("pound"));
     this.pound =
         setup.realPound()
-            ? new RealProxy(namespace, pounds, Farms.pound())
-            : new SimulatedProxy(namespace, pounds, Farms.pound(), setup.writeCost());
-    this.runDirectory = new Disk(directory.resolve("run"), RUN_BYTES);
-    this.dataDisk = new Disk(directory.resolve("disk"), DATA_BYTES);
+            ? new RealProxy(namespace, pounds, MishapFarms.poundFarm())
+            : new SimulatedProxy(namespace, pounds, MishapFarms.poundFarm(), setup.writeCost());
+    this.runDirectory = new TmpfsDisk(directory.resolve("run"), RUN_BYTES);
+    this.dataDisk = new TmpfsDisk(directory.resolve("disk"), DATA_BYTES);
   }
 
   String address() {
@@ -68,7 +68,7 @@ final class Balancer implements AutoCloseable {
     return namespace;
   }
 
-  Daemon daemon() {
+  BalancerDaemon daemon() {
     return daemon;
   }
 
@@ -77,15 +77,15 @@ final class Balancer implements AutoCloseable {
   }
 
   Path poundSocket() {
-    return directory.resolve("pound/ssync_" + Farms.NAME + ".socket");
+    return directory.resolve("pound/ssync_" + MishapFarms.NAME + ".socket");
   }
 
   /** Returns this balancer's equivalent of /run/ssyncd, which holds keepalived's track file. */
-  Disk runDirectory() {
+  TmpfsDisk runDirectory() {
     return runDirectory;
   }
 
-  Disk dataDisk() {
+  TmpfsDisk dataDisk() {
     return dataDisk;
   }
 
@@ -111,7 +111,7 @@ final class Balancer implements AutoCloseable {
   }
 
   void setLink(boolean up) throws IOException, InterruptedException {
-    network.connected(namespace, up);
+    network.setLinkUp(namespace, up);
   }
 
   /**
@@ -149,9 +149,8 @@ final class Balancer implements AutoCloseable {
     if (keepalivedRuns) {
       keepalivedProcesses()
           .forEach(
-              Signals
-                  ::resume); // Send SIGCONT as systemd does, so that a suspended keepalived can
-                             // handle SIGTERM.
+              Signals::resume); // Send SIGCONT as systemd does, so that a suspended keepalived can
+      // handle SIGTERM.
       keepalived.stop();
       keepalivedRuns = false;
     }
@@ -189,7 +188,7 @@ final class Balancer implements AutoCloseable {
         iptables-legacy -w -t nat -F
         iptables-legacy -w -F
         """
-            .formatted(Farms.VIP));
+            .formatted(MishapFarms.VIP));
     runDirectory.erase();
   }
 

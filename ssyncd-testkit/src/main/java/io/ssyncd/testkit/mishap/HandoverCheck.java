@@ -27,7 +27,7 @@ final class HandoverCheck {
   private static final Duration HEALTHY_AFTER_PLANNED = Duration.ofSeconds(10);
   private static final Duration TAKEOVER_LIMIT = Duration.ofSeconds(30);
 
-  private final Handover handover;
+  private final HandoverMethod handover;
   private final List<String> vipPaths = new ArrayList<>();
   private int establishedMoved;
   private long newClients;
@@ -36,28 +36,31 @@ final class HandoverCheck {
   private Duration longestInterruption = Duration.ZERO;
   private Duration longestRecovery = Duration.ZERO;
 
-  HandoverCheck(Handover handover) {
+  HandoverCheck(HandoverMethod handover) {
     this.handover = handover;
   }
 
-  void run(Random random, Testbed testbed, Round round) throws IOException, InterruptedException {
+  void run(Random random, MishapTestbed testbed, Round round)
+      throws IOException, InterruptedException {
     List<Balancer> roles = testbed.leaderFirst();
     Balancer leader = roles.get(0);
-    Traffic traffic = testbed.traffic();
+    MishapClientTraffic traffic = testbed.traffic();
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
     Thread.sleep(MARGIN.toMillis());
     traffic.interruptions().reset();
     handover.apply(leader, roles.get(1 + random.nextInt(2))).ifPresent(round::fail);
-    if (!Wait.until(TAKEOVER_LIMIT, () -> testbed.statuses().stream().anyMatch(Status::serves))) {
-      round.fail("No leader held the VIP within " + Wait.seconds(TAKEOVER_LIMIT) + ".");
+    if (!Wait.until(
+        TAKEOVER_LIMIT, () -> testbed.statuses().stream().anyMatch(Status::isServing))) {
+      round.fail("No leader held the VIP within " + Wait.formatSeconds(TAKEOVER_LIMIT) + ".");
     }
-    round.keep("after the handover", testbed.statuses());
+    round.recordStatuses("after the handover", testbed.statuses());
     long servingAt = System.nanoTime();
     handover.undo(leader);
     // Wait for the former leader's JVM to start, so that its startup does not count as recovery
     // time. The recovery check below reports a daemon that never responds.
     boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.of(leader).error() == null);
-    Optional<Duration> recovery = new Recovery(testbed).await(MishapCheck.RECOVERY_LIMIT, round);
+    Optional<Duration> recovery =
+        new RecoveryOperator(testbed).await(MishapCheck.RECOVERY_LIMIT, round);
     TimeUnit.NANOSECONDS.sleep(MARGIN.minus(Wait.since(servingAt)).toNanos());
     traffic.stopNewClients();
     traffic
@@ -66,7 +69,7 @@ final class HandoverCheck {
 
     Duration interruption = traffic.interruptions().longest();
     longestInterruption = Collections.max(List.of(longestInterruption, interruption));
-    round.note("interruption " + Wait.seconds(interruption));
+    round.addNote("interruption " + Wait.formatSeconds(interruption));
     checkRecoveryTime(recovery.orElse(MishapCheck.RECOVERY_LIMIT), round);
     checkVipPath(leader, testbed.vip().holdersSince(round.startNanos()), round);
     checkClients(testbed, round);
@@ -74,53 +77,54 @@ final class HandoverCheck {
 
   private void checkRecoveryTime(Duration time, Round round) {
     longestRecovery = Collections.max(List.of(longestRecovery, time));
-    if (handover.planned() && time.compareTo(HEALTHY_AFTER_PLANNED) > 0) {
-      round.fail("The members needed " + Wait.seconds(time) + " to become healthy.");
+    if (handover.isPlanned() && time.compareTo(HEALTHY_AFTER_PLANNED) > 0) {
+      round.fail("The members needed " + Wait.formatSeconds(time) + " to become healthy.");
     }
   }
 
   private void checkVipPath(Balancer leader, List<Balancer> holders, Round round) {
     String path = leader + holders.stream().map(each -> ">" + each).collect(Collectors.joining());
     vipPaths.add(path);
-    round.note("VIP " + path);
-    if (handover.planned() && (holders.size() != 1 || holders.contains(leader))) {
+    round.addNote("VIP " + path);
+    if (handover.isPlanned() && (holders.size() != 1 || holders.contains(leader))) {
       round.fail("The VIP did not move directly to the new leader: " + path + ".");
     }
   }
 
-  private void checkClients(Testbed testbed, Round round) {
-    Traffic traffic = testbed.traffic();
-    List<Traffic.Move> established = traffic.moved(Traffic.Move::regular);
-    Map<Boolean, List<Traffic.Move>> near =
-        traffic.moved(move -> !move.regular()).stream()
+  private void checkClients(MishapTestbed testbed, Round round) {
+    MishapClientTraffic traffic = testbed.traffic();
+    List<MishapClientTraffic.BackendChange> established =
+        traffic.findBackendChanges(MishapClientTraffic.BackendChange::regular);
+    Map<Boolean, List<MishapClientTraffic.BackendChange>> near =
+        traffic.findBackendChanges(move -> !move.regular()).stream()
             .collect(
                 Collectors.partitioningBy(
                     move -> testbed.vip().movedNear(move.assignedAt(), NEAR_VIP_MOVE)));
-    List<Traffic.Move> excused = near.getOrDefault(true, List.of());
-    List<Traffic.Move> others = near.getOrDefault(false, List.of());
+    List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
+    List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());
     establishedMoved += established.size();
     newClients += traffic.servedNewClients();
     newMovedNearVipMove += excused.size();
     newMovedOtherwise += others.size();
-    round.note(
+    round.addNote(
         "moved: %s established; of %d new clients %s near a VIP move and %s others"
             .formatted(
-                Traffic.describe(established),
+                MishapClientTraffic.describe(established),
                 traffic.servedNewClients(),
-                Traffic.describe(excused),
-                Traffic.describe(others)));
+                MishapClientTraffic.describe(excused),
+                MishapClientTraffic.describe(others)));
     if (!established.isEmpty()) {
-      round.fail("Established clients moved: " + Traffic.describe(established) + ".");
+      round.fail("Established clients moved: " + MishapClientTraffic.describe(established) + ".");
     }
     if (!others.isEmpty()) {
       round.fail(
           "New clients moved that were not first served near a VIP move: %s, first served at %s."
               .formatted(
-                  Traffic.describe(others),
+                  MishapClientTraffic.describe(others),
                   others.stream()
                       .map(move -> Duration.ofNanos(move.assignedAt() - round.startNanos()))
                       .sorted()
-                      .map(Wait::seconds)
+                      .map(Wait::formatSeconds)
                       .distinct()
                       .toList()));
     }
@@ -140,12 +144,14 @@ final class HandoverCheck {
             handover,
             vipPaths.size(),
             establishedMoved,
-            vipPaths.size() * Traffic.REGULAR_CLIENTS_PER_KIND * Kind.values().length,
+            vipPaths.size()
+                * MishapClientTraffic.REGULAR_CLIENTS_PER_KIND
+                * FarmKind.values().length,
             newMovedNearVipMove,
             newMovedOtherwise,
             newClients,
-            Wait.seconds(longestInterruption),
-            Wait.seconds(longestRecovery),
+            Wait.formatSeconds(longestInterruption),
+            Wait.formatSeconds(longestRecovery),
             String.join(", ", vipPaths));
   }
 }

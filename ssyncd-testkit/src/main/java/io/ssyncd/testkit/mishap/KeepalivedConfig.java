@@ -28,7 +28,8 @@ final class KeepalivedConfig {
    *     /run/ssyncd and /etc/keepalived
    * @param process the process name that replaces {@code ssyncd}
    */
-  static String install(Distribution distribution, Gate gate, int number, Path home, String process)
+  static String install(
+      Distribution distribution, PromotionGateMode gate, int number, Path home, String process)
       throws IOException {
     Path example = distribution.home().resolve("deploy/keepalived/vip-follows-leader.conf");
     String text = new KeepalivedExample(Files.readString(example)).text();
@@ -38,8 +39,8 @@ final class KeepalivedConfig {
         replace(
             text,
             " priority \\d+\n",
-            " priority " + (KeepalivedExample.HIGHEST + 1 - number) + "\n");
-    text = replace(text, "10\\.0\\.0\\.100/", Farms.VIP + "/");
+            " priority " + (KeepalivedExample.EXAMPLE_PRIORITY + 1 - number) + "\n");
+    text = replace(text, "10\\.0\\.0\\.100/", MishapFarms.VIP + "/");
     text = replace(text, "/run/ssyncd/", home.resolve("run") + "/");
     Path scripts = Files.createDirectories(home.resolve("keepalived"));
     for (MatchResult script : SCRIPT.matcher(text).results().toList()) {
@@ -48,7 +49,7 @@ final class KeepalivedConfig {
       Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rwxr-xr-x"));
       text = text.replace(script.group(), copy.toString());
     }
-    boolean strict = gate == Gate.STRICT;
+    boolean strict = gate == PromotionGateMode.STRICT;
     text = replace(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
     return replace(
         text,

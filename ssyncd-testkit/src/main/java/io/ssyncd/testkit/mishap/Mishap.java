@@ -23,8 +23,8 @@ record Mishap(String name, boolean lasting, Action apply, Action undo) {
    *     {@code balancer} is the leader
    * @param notes receives remarks for the report, such as a refused command
    */
-  record Target(Testbed testbed, Balancer balancer, Balancer peer, Consumer<String> notes) {
-    Daemon daemon() {
+  record Target(MishapTestbed testbed, Balancer balancer, Balancer peer, Consumer<String> notes) {
+    BalancerDaemon daemon() {
       return balancer.daemon();
     }
 
@@ -37,18 +37,18 @@ record Mishap(String name, boolean lasting, Action apply, Action undo) {
     }
 
     /** Sends a command to the daemon's control socket. A failure is only noted in the report. */
-    void command(String verb, String argument) {
-      daemon().command(verb, argument).ifPresent(notes);
+    void runCommand(String verb, String argument) {
+      daemon().runCommand(verb, argument).ifPresent(notes);
     }
   }
 
   /** Creates a fault that lasts until it is undone. */
-  static Mishap lasting(String name, Action apply, Action undo) {
+  static Mishap persistent(String name, Action apply, Action undo) {
     return new Mishap(name, true, apply, undo);
   }
 
   /** Creates a fault from which the cluster should recover automatically. */
-  static Mishap passing(String name, Action apply) {
+  static Mishap selfHealing(String name, Action apply) {
     return new Mishap(name, false, apply, target -> {});
   }
 }

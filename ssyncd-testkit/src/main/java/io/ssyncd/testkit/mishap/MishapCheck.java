@@ -35,33 +35,33 @@ final class MishapCheck {
    */
   private static final Duration CONDITION_LIMIT = Duration.ofMinutes(2);
 
-  private static final Duration PASSING_LIMIT = Duration.ofSeconds(30);
+  private static final Duration SELF_HEALING_LIMIT = Duration.ofSeconds(30);
   private static final int NEW_CLIENTS_PER_SECOND = 4;
 
-  private final boolean byConditions;
+  private final boolean ciMode;
   private int failovers;
   private int movedClients;
   private Duration longestInterruption = Duration.ZERO;
   private Duration longestRecovery = Duration.ZERO;
 
-  MishapCheck(boolean byConditions) {
-    this.byConditions = byConditions;
+  MishapCheck(boolean ciMode) {
+    this.ciMode = ciMode;
   }
 
-  void run(Scenario scenario, Testbed testbed, Round round)
+  void run(Scenario scenario, MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     List<Balancer> roles = testbed.leaderFirst();
-    round.note("leader " + roles.get(0));
-    Traffic traffic = testbed.traffic();
+    round.addNote("leader " + roles.get(0));
+    MishapClientTraffic traffic = testbed.traffic();
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
     for (Scenario.Step step : scenario.steps()) {
       step.mishap().apply().run(target(step, testbed, roles, round));
     }
     Thread.sleep(DETECTION_TIME.toMillis());
-    if (byConditions) {
-      awaitVerdict(scenario, testbed);
+    if (ciMode) {
+      awaitDetectionOrRecovery(scenario, testbed);
     }
-    Optional<Balancer> killed = checkPromise(testbed, round);
+    Optional<Balancer> killed = checkStatusGuarantee(testbed, round);
     traffic.stopNewClients();
 
     if (killed.isPresent()) {
@@ -72,40 +72,42 @@ final class MishapCheck {
       step.mishap().undo().run(target(step, testbed, roles, round));
     }
     checkRecovery(testbed, round);
-    List<Traffic.Move> moved =
-        traffic.moved(move -> move.regular() && move.assignedAt() - round.startNanos() < 0);
+    List<MishapClientTraffic.BackendChange> moved =
+        traffic.findBackendChanges(
+            move -> move.regular() && move.assignedAt() - round.startNanos() < 0);
     movedClients += moved.size();
-    round.note("established clients moved in the whole round: " + Traffic.describe(moved));
+    round.addNote(
+        "established clients moved in the whole round: " + MishapClientTraffic.describe(moved));
   }
 
   /**
    * Waits until no member reports a healthy cluster, or until the cluster has recovered from a
-   * transient fault. After a timeout, {@link #checkPromise} decides whether the reported status is
-   * justified.
+   * transient fault. After a timeout, {@link #checkStatusGuarantee} decides whether the reported
+   * status is justified.
    */
-  private static void awaitVerdict(Scenario scenario, Testbed testbed)
+  private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
-    Wait.Condition anyHealthy = () -> testbed.statuses().stream().anyMatch(Status::healthy);
+    Wait.Condition anyHealthy = () -> testbed.statuses().stream().anyMatch(Status::isHealthy);
     Wait.Condition over =
         () -> !scenario.lasting() && anyHealthy.holds() && testbed.traffic().requestAll().isEmpty();
     // Give a transient fault time to clear. Otherwise a slow host would still be unhealthy, and the
     // failover check would be skipped.
-    if (scenario.lasting() || !Wait.until(PASSING_LIMIT, over)) {
+    if (scenario.lasting() || !Wait.until(SELF_HEALING_LIMIT, over)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || over.holds());
     }
   }
 
   private static Mishap.Target target(
-      Scenario.Step step, Testbed testbed, List<Balancer> roles, Round round) {
+      Scenario.Step step, MishapTestbed testbed, List<Balancer> roles, Round round) {
     return new Mishap.Target(
-        testbed, roles.get(step.role()), roles.get(step.role() == 0 ? 1 : 0), round::note);
+        testbed, roles.get(step.role()), roles.get(step.role() == 0 ? 1 : 0), round::addNote);
   }
 
   /**
    * If any member reports a healthy cluster, checks that clients are served and that they survive a
    * power failure of the leader. Returns the balancer that was powered off, if any.
    */
-  private Optional<Balancer> checkPromise(Testbed testbed, Round round)
+  private Optional<Balancer> checkStatusGuarantee(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
     Optional<Status> healthy = firstHealthy(responses);
@@ -122,8 +124,8 @@ final class MishapCheck {
       }
     }
     List<Status> statuses = responses.stream().map(CompletableFuture::join).toList();
-    round.keep("after the mishap", statuses);
-    round.note(
+    round.recordStatuses("after the mishap", statuses);
+    round.addNote(
         "exit codes after the mishap "
             + statuses.stream()
                 .map(status -> status.error() == null ? "" + status.exit() : "none")
@@ -142,7 +144,7 @@ final class MishapCheck {
             .map(
                 response ->
                     response.thenApply(
-                        status -> status.healthy() && first.complete(Optional.of(status))))
+                        status -> status.isHealthy() && first.complete(Optional.of(status))))
             .toArray(CompletableFuture<?>[]::new);
     CompletableFuture<Void> unused =
         CompletableFuture.allOf(seen)
@@ -150,50 +152,54 @@ final class MishapCheck {
     return first.join();
   }
 
-  private void checkFailover(Testbed testbed, Round round, Balancer leader)
+  private void checkFailover(MishapTestbed testbed, Round round, Balancer leader)
       throws IOException, InterruptedException {
-    Traffic traffic = testbed.traffic();
+    MishapClientTraffic traffic = testbed.traffic();
     traffic.interruptions().reset();
     long killedAt = System.nanoTime();
     leader.powerOff();
     // The VIP can move more than once, so the measurement lasts until a new leader holds it.
     boolean tookOver =
         Wait.until(
-            byConditions ? CONDITION_LIMIT : FAILOVER_LIMIT,
+            ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,
             () ->
-                testbed.statuses().stream().anyMatch(Status::serves)
+                testbed.statuses().stream().anyMatch(Status::isServing)
                     && traffic.requestAll().isEmpty());
     Optional<String> failure = tookOver ? Optional.empty() : traffic.requestAll();
     Duration interruption = traffic.interruptions().longest();
-    long establishedBy = byConditions ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
-    List<Traffic.Move> moved =
-        traffic.moved(
+    long establishedBy = ciMode ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
+    List<MishapClientTraffic.BackendChange> moved =
+        traffic.findBackendChanges(
             move -> move.movedAt() - killedAt > 0 && move.assignedAt() - establishedBy < 0);
 
     failovers++;
     longestInterruption = Collections.max(List.of(longestInterruption, interruption));
-    round.note(
+    round.addNote(
         "killed %s at %s, interruption %s%s"
             .formatted(
                 leader,
-                Wait.seconds(Duration.ofNanos(killedAt - round.startNanos())),
-                Wait.seconds(interruption),
+                Wait.formatSeconds(Duration.ofNanos(killedAt - round.startNanos())),
+                Wait.formatSeconds(interruption),
                 tookOver ? "" : ", no leader took over"));
     if (failure.isPresent()) {
       round.fail("Clients were not served after the leader was killed (" + failure.get() + ").");
-    } else if (!byConditions && interruption.compareTo(MAX_INTERRUPTION) > 0) {
-      round.fail("Killing the leader interrupted service for " + Wait.seconds(interruption) + ".");
+    } else if (!ciMode && interruption.compareTo(MAX_INTERRUPTION) > 0) {
+      round.fail(
+          "Killing the leader interrupted service for " + Wait.formatSeconds(interruption) + ".");
     }
     if (!moved.isEmpty()) {
-      round.fail("Killing the leader moved established clients: " + Traffic.describe(moved) + ".");
+      round.fail(
+          "Killing the leader moved established clients: "
+              + MishapClientTraffic.describe(moved)
+              + ".");
     }
-    round.keep("after the failover", testbed.statuses());
+    round.recordStatuses("after the failover", testbed.statuses());
   }
 
-  private void checkRecovery(Testbed testbed, Round round)
+  private void checkRecovery(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     Optional<Duration> time =
-        new Recovery(testbed).await(byConditions ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
+        new RecoveryOperator(testbed).await(ciMode ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
     longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
   }
 
@@ -204,9 +210,9 @@ final class MishapCheck {
             + " established clients moved (%d in each round were established).")
         .formatted(
             failovers,
-            Wait.seconds(longestInterruption),
-            Wait.seconds(longestRecovery),
+            Wait.formatSeconds(longestInterruption),
+            Wait.formatSeconds(longestRecovery),
             movedClients,
-            Traffic.REGULAR_CLIENTS_PER_KIND * Kind.values().length);
+            MishapClientTraffic.REGULAR_CLIENTS_PER_KIND * FarmKind.values().length);
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.testkit.mishap;
 
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.RealPound;
@@ -25,7 +25,7 @@ public final class MishapDrill {
 
   /** Runs the test rounds of the mode selected on the command line. */
   private interface Plan {
-    void run(Rounds rounds) throws IOException, InterruptedException;
+    void run(MishapRoundRunner rounds) throws IOException, InterruptedException;
   }
 
   private MishapDrill() {}
@@ -47,25 +47,25 @@ public final class MishapDrill {
 
   private static int run(Options options) throws IOException, InterruptedException {
     if (options.mode() == Options.Mode.LIST) {
-      Mishaps.ALL.forEach(mishap -> System.out.println(mishap.name()));
+      MishapCatalog.ALL.forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
     Plan plan =
         switch (options.mode()) {
-          case HANDOVERS -> handovers(options);
-          case QUIET -> quiet(options);
-          default -> mishaps(options);
+          case HANDOVERS -> planHandoverRounds(options);
+          case QUIET -> planFalseAlarmRound(options);
+          default -> planMishapRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
-    Optional<String> obstacle = obstacle(realPound);
+    Optional<String> obstacle = findMissingPrerequisite(realPound);
     if (obstacle.isPresent()) {
       System.err.println("mishap-drill: NOT RUN: " + obstacle.get());
       return UNAVAILABLE;
     }
     Path home = options.distribution();
-    Testbed.Setup setup =
-        new Testbed.Setup(
-            home == null ? Distribution.built() : Distribution.in(home),
+    MishapTestbed.Setup setup =
+        new MishapTestbed.Setup(
+            home == null ? Distribution.currentBuild() : Distribution.in(home),
             options.gate(),
             realPound,
             options.writeCost(),
@@ -79,42 +79,42 @@ public final class MishapDrill {
         setup.directory());
     createCertificates(setup);
     boolean passed;
-    try (Rounds rounds = new Rounds(setup)) {
+    try (MishapRoundRunner rounds = new MishapRoundRunner(setup)) {
       Runtime.getRuntime().addShutdownHook(new Thread(rounds::close, "remove-testbed"));
       try {
         plan.run(rounds);
       } finally {
-        passed = rounds.summarise();
+        passed = rounds.printSummary();
       }
     }
     if (passed) {
-      Command.run(List.of("rm", "-rf", setup.directory().toString())).ok();
+      ExternalCommand.run(List.of("rm", "-rf", setup.directory().toString())).assertSuccess();
     }
     return passed ? 0 : FAILED;
   }
 
-  private static Optional<String> obstacle(boolean realPound) {
-    if (!NetworkNamespace.allowed()) {
+  private static Optional<String> findMissingPrerequisite(boolean realPound) {
+    if (!NetworkNamespace.isPermitted()) {
       return Optional.of("Network namespaces need root.");
     }
     return PROGRAMS.stream()
-        .filter(program -> Command.find(program).isEmpty())
+        .filter(program -> ExternalCommand.find(program).isEmpty())
         .map(program -> "The program " + program + " is not installed.")
         .findFirst()
-        .or(() -> realPound ? RealPound.unavailable() : Optional.empty());
+        .or(() -> realPound ? RealPound.unavailableReason() : Optional.empty());
   }
 
-  private static void createCertificates(Testbed.Setup setup) {
+  private static void createCertificates(MishapTestbed.Setup setup) {
     List<String> command = new ArrayList<>(List.of(setup.distribution().ssyncd().toString()));
     command.addAll(
         List.of("tls", "init", "--cluster", "ssyncd", "--dir", setup.certificates().toString()));
-    for (int number = 1; number <= Testbed.BALANCERS; number++) {
+    for (int number = 1; number <= MishapTestbed.BALANCERS; number++) {
       command.addAll(List.of("--member", "lb" + number));
     }
-    Command.run(command).ok();
+    ExternalCommand.run(command).assertSuccess();
   }
 
-  private static Plan mishaps(Options options) {
+  private static Plan planMishapRounds(Options options) {
     List<Scenario> scenarios = options.scenarios();
     boolean byConditions = options.mode() == Options.Mode.CI;
     MishapCheck check = new MishapCheck(byConditions);
@@ -129,12 +129,12 @@ public final class MishapDrill {
     };
   }
 
-  private static Plan handovers(Options options) {
-    List<Handover> handovers = options.handovers();
+  private static Plan planHandoverRounds(Options options) {
+    List<HandoverMethod> handovers = options.handovers();
     Random random = new Random(options.seed());
     return rounds -> {
       List<String> summaries = new ArrayList<>();
-      for (Handover handover : handovers) {
+      for (HandoverMethod handover : handovers) {
         HandoverCheck check = new HandoverCheck(handover);
         for (int i = 0; i < options.rounds(); i++) {
           rounds.run(
@@ -148,7 +148,7 @@ public final class MishapDrill {
     };
   }
 
-  private static Plan quiet(Options options) {
+  private static Plan planFalseAlarmRound(Options options) {
     return rounds ->
         rounds.run(
             "quiet",
@@ -158,7 +158,7 @@ public final class MishapDrill {
                     options.rate(),
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
-                QuietCheck.run(
+                FalseAlarmCheck.run(
                     Duration.ofMinutes(options.minutes()), options.rate(), testbed, round));
   }
 }

@@ -27,7 +27,7 @@ record Options(
     int minutes,
     int rate,
     WriteCost writeCost,
-    Gate gate,
+    PromotionGateMode gate,
     List<String> only,
     @Nullable Path distribution) {
   /** The mode of the drill, selected by the first command line argument. */
@@ -72,7 +72,7 @@ record Options(
   static Options parse(String... args) {
     Deque<String> words = new ArrayDeque<>(List.of(args));
     boolean hasMode = args.length > 0 && !args[0].startsWith("-");
-    Mode mode = hasMode ? constant(Mode.class, words.remove()) : Mode.MISHAPS;
+    Mode mode = hasMode ? parseEnum(Mode.class, words.remove()) : Mode.MISHAPS;
     Map<String, String> values = new HashMap<>();
     while (!words.isEmpty()) {
       String name = words.remove();
@@ -91,17 +91,17 @@ record Options(
     String distribution = values.get("--distribution");
     return new Options(
         mode,
-        number(values, "--seed", 1 + new Random().nextInt(1_000_000)),
-        number(values, "--rounds", defaultRounds),
-        number(values, "--minutes", DEFAULT_MINUTES),
-        number(values, "--rate", DEFAULT_RATE),
-        constant(WriteCost.class, values.getOrDefault("--write-cost", "pound")),
-        constant(Gate.class, values.getOrDefault("--gate", "priority")),
+        parsePositiveInt(values, "--seed", 1 + new Random().nextInt(1_000_000)),
+        parsePositiveInt(values, "--rounds", defaultRounds),
+        parsePositiveInt(values, "--minutes", DEFAULT_MINUTES),
+        parsePositiveInt(values, "--rate", DEFAULT_RATE),
+        parseEnum(WriteCost.class, values.getOrDefault("--write-cost", "pound")),
+        parseEnum(PromotionGateMode.class, values.getOrDefault("--gate", "priority")),
         only,
         distribution == null ? null : Path.of(distribution));
   }
 
-  private static int number(Map<String, String> values, String name, int otherwise) {
+  private static int parsePositiveInt(Map<String, String> values, String name, int otherwise) {
     String text = values.getOrDefault(name, Integer.toString(otherwise));
     if (!text.matches("[1-9][0-9]{0,8}")) {
       throw new IllegalArgumentException(
@@ -110,7 +110,7 @@ record Options(
     return Integer.parseInt(text);
   }
 
-  private static <E extends Enum<E>> E constant(Class<E> type, String word) {
+  private static <E extends Enum<E>> E parseEnum(Class<E> type, String word) {
     List<String> words =
         Stream.of(type.getEnumConstants())
             .map(each -> each.name().toLowerCase(Locale.ROOT))
@@ -134,9 +134,9 @@ record Options(
             .toList();
   }
 
-  List<Handover> handovers() {
+  List<HandoverMethod> handovers() {
     return only.isEmpty()
-        ? List.of(Handover.values())
-        : only.stream().map(word -> constant(Handover.class, word)).toList();
+        ? List.of(HandoverMethod.values())
+        : only.stream().map(word -> parseEnum(HandoverMethod.class, word)).toList();
   }
 }

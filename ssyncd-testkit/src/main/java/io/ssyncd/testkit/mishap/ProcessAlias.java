@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.mishap;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -23,7 +23,9 @@ final class ProcessAlias {
   private final Path program;
 
   ProcessAlias(Path directory) throws IOException {
-    program = Files.createSymbolicLink(directory.resolve(name), Command.find("cat").orElseThrow());
+    program =
+        Files.createSymbolicLink(
+            directory.resolve(name), ExternalCommand.find("cat").orElseThrow());
   }
 
   String name() {
@@ -34,13 +36,13 @@ final class ProcessAlias {
    * Starts a background thread that runs the alias process from the time the daemon is named {@code
    * ssyncd} until the daemon exits.
    */
-  void follow(ProcessHandle daemon) {
-    Thread thread = new Thread(() -> mirror(daemon), "alias-" + name);
+  void startTracking(ProcessHandle daemon) {
+    Thread thread = new Thread(() -> runAliasUntilExit(daemon), "alias-" + name);
     thread.setDaemon(true);
     thread.start();
   }
 
-  private void mirror(ProcessHandle daemon) {
+  private void runAliasUntilExit(ProcessHandle daemon) {
     Path comm = Path.of("/proc", Long.toString(daemon.pid()), "comm");
     try {
       while (!Files.readString(comm).strip().equals("ssyncd")) {

@@ -30,7 +30,7 @@ final class RealProxy implements Proxy {
     Void unused =
         namespace.call(
             () -> {
-              pound.startAgain();
+              pound.restartWithCurrentConfig();
               return null;
             });
   }
@@ -42,7 +42,7 @@ final class RealProxy implements Proxy {
 
   @Override
   public Optional<ProcessHandle> worker() {
-    return pound.alive() ? ProcessHandle.of(pound.pid()) : Optional.empty();
+    return pound.isAlive() ? ProcessHandle.of(pound.pid()) : Optional.empty();
   }
 
   @Override

@@ -29,13 +29,14 @@ final class Round {
   }
 
   /** Adds a note to the line that is printed for this round. */
-  void note(String text) {
+  void addNote(String text) {
     notes.add(text);
   }
 
   /** Keeps the members' statuses, which are printed only if the round fails. */
-  void keep(String when, List<Status> statuses) {
-    evidence.add("Status " + when + ":\n" + Testbed.describe(statuses).indent(2).stripTrailing());
+  void recordStatuses(String when, List<Status> statuses) {
+    evidence.add(
+        "Status " + when + ":\n" + MishapTestbed.describe(statuses).indent(2).stripTrailing());
   }
 
   void fail(String text) {
@@ -44,7 +45,7 @@ final class Round {
   }
 
   /** Fails the round and marks the cluster as unusable for the next one. */
-  void abandon(String text) {
+  void failAndRequireRebuild(String text) {
     fail(text);
     needsRebuild = true;
   }
@@ -63,13 +64,13 @@ final class Round {
   }
 
   /** Prints one line, and for a failed round the evidence and the given hint. */
-  void print(Testbed testbed, String hint) {
+  void print(MishapTestbed testbed, String hint) {
     System.out.printf(
         "%s %s %s (%s): %s%n",
         startTime,
         failed() ? "FAILED" : "passed",
         title,
-        Wait.seconds(Wait.since(startNanos)),
+        Wait.formatSeconds(Wait.since(startNanos)),
         String.join("; ", notes));
     if (failed()) {
       evidence.add("VIP: " + testbed.vip().describeSince(startNanos));

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
  * pound-killed@standby1+reboot@leader}, can be passed to {@code --only} to repeat the round.
  */
 record Scenario(List<Step> steps) {
-  /** Roles at the start of the round, in the order of {@link Testbed#leaderFirst}. */
+  /** Roles at the start of the round, in the order of {@link MishapTestbed#leaderFirst}. */
   private static final List<String> ROLES = List.of("leader", "standby1", "standby2");
 
   private static final double SHARE_OF_PAIRS = 0.4;
@@ -19,7 +19,7 @@ record Scenario(List<Step> steps) {
   /**
    * One fault and the balancer on which it is injected.
    *
-   * @param role an index into {@link Testbed#leaderFirst}
+   * @param role an index into {@link MishapTestbed#leaderFirst}
    */
   record Step(Mishap mishap, int role) {
     @Override
@@ -37,12 +37,13 @@ record Scenario(List<Step> steps) {
     List<Mishap> deck = new ArrayList<>();
     while (scenarios.size() < rounds) {
       if (deck.isEmpty()) {
-        deck.addAll(Mishaps.ALL);
+        deck.addAll(MishapCatalog.ALL);
         Collections.shuffle(deck, random);
       }
       Step first = new Step(deck.remove(0), randomRole(random));
       Step second =
-          new Step(Mishaps.ALL.get(random.nextInt(Mishaps.ALL.size())), randomRole(random));
+          new Step(
+              MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())), randomRole(random));
       // Never inject the same fault twice in a round, because erasing two of three data directories
       // would exceed what Raft tolerates.
       boolean pair =
@@ -65,7 +66,7 @@ record Scenario(List<Step> steps) {
         throw new IllegalArgumentException(
             "The role in " + step + " must be one of " + ROLES + ".");
       }
-      steps.add(new Step(Mishaps.named(parts[0]), role));
+      steps.add(new Step(MishapCatalog.findByName(parts[0]), role));
     }
     return new Scenario(steps);
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.mishap;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import java.util.List;
 
 /** The signals that {@link ProcessHandle} cannot send. A process that has exited is ignored. */
@@ -16,9 +16,10 @@ final class Signals {
   }
 
   private static void send(String signal, ProcessHandle process) {
-    Command.Result result = Command.run(List.of("kill", signal, Long.toString(process.pid())));
+    ExternalCommand.Result result =
+        ExternalCommand.run(List.of("kill", signal, Long.toString(process.pid())));
     if (process.isAlive()) {
-      result.ok();
+      result.assertSuccess();
     }
   }
 }

@@ -4,7 +4,7 @@ import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgReader;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -67,7 +67,7 @@ final class SimulatedProxy implements Proxy {
 
   private static String classPath() throws IOException {
     List<String> entries = new ArrayList<>();
-    for (Class<?> type : List.of(Listener.class, PoundStandIn.class)) {
+    for (Class<?> type : List.of(Listener.class, PoundSimulator.class)) {
       try {
         entries.add(
             Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI()).toString());
@@ -106,37 +106,37 @@ final class SimulatedProxy implements Proxy {
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);
-      PoundStandIn.Options usual = PoundStandIn.Options.DEFAULT;
+      PoundSimulator.Options usual = PoundSimulator.Options.DEFAULT;
       // Give each simulator its own random seed. With equal seeds, two simulators could assign a
       // lost session its old backend and hide the loss.
       long seed = ProcessHandle.current().pid();
-      PoundStandIn pound =
-          PoundStandIn.start(
+      PoundSimulator pound =
+          PoundSimulator.start(
               farm,
               Objects.requireNonNull(config.getParent()),
-              new PoundStandIn.Options(
-                  usual.sweep(),
+              new PoundSimulator.Options(
+                  usual.sweepInterval(),
                   usual.clock(),
                   seed,
                   Options.WriteCost.valueOf(args[1]) == Options.WriteCost.POUND));
-      CompletableFuture<Void> unused = pound.death().thenAccept(Listener::die);
+      CompletableFuture<Void> unused = pound.crashFuture().thenAccept(Listener::haltAfterCrash);
       HttpResponder listener =
           new HttpResponder(
-              Kind.HTTP.port(), (path, cookie, local) -> backend(pound, path, cookie));
+              FarmKind.HTTP.port(), (path, cookie, local) -> backend(pound, path, cookie));
       System.out.println(READY);
       System.in.transferTo(OutputStream.nullOutputStream());
       listener.close();
       System.exit(0);
     }
 
-    private static void die(String reason) {
+    private static void haltAfterCrash(String reason) {
       System.err.println("The simulated Pound died: " + reason);
       Runtime.getRuntime().halt(1);
     }
 
     private static Optional<String> backend(
-        PoundStandIn pound, String path, @Nullable String cookie) {
-      int service = Farms.SERVICE_PATHS.indexOf(path);
+        PoundSimulator pound, String path, @Nullable String cookie) {
+      int service = MishapFarms.SERVICE_PATHS.indexOf(path);
       if (cookie == null || service < 0) {
         return Optional.empty();
       }

@@ -24,14 +24,14 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
   static Status of(Balancer balancer) {
     try {
       ControlCall.Reply reply =
-          ControlCall.ask(balancer.daemon().socket(), ControlCall.request("status"), TIMEOUT);
+          ControlCall.send(balancer.daemon().socket(), ControlCall.request("status"), TIMEOUT);
       return new Status(balancer, reply.exit(), reply.result(), reply.error());
     } catch (IOException e) {
       return new Status(balancer, NO_RESPONSE, MissingNode.getInstance(), e.getMessage());
     }
   }
 
-  boolean healthy() {
+  boolean isHealthy() {
     return exit == 0;
   }
 
@@ -41,7 +41,7 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
   }
 
   /** Whether this member leads, holds the VIP and replicates its sessions. */
-  boolean serves() {
+  boolean isServing() {
     return json.path("state").asText().equals("INGESTING")
         && json.path("keepalived").path("vip").asText().equals("here");
   }

@@ -32,7 +32,7 @@ final class VipMonitor implements AutoCloseable {
     monitor
         .inputReader(StandardCharsets.US_ASCII)
         .lines()
-        .filter(line -> line.contains(" " + Farms.VIP + "/"))
+        .filter(line -> line.contains(" " + MishapFarms.VIP + "/"))
         .forEach(
             line ->
                 changes.add(new Change(System.nanoTime(), balancer, !line.startsWith("Deleted"))));
@@ -62,7 +62,7 @@ final class VipMonitor implements AutoCloseable {
                     (change.gained() ? "+" : "-")
                         + change.balancer()
                         + " at "
-                        + Wait.seconds(Duration.ofNanos(change.nanos() - nanos)))
+                        + Wait.formatSeconds(Duration.ofNanos(change.nanos() - nanos)))
             .toList();
     return parts.isEmpty() ? "unchanged" : String.join(", ", parts);
   }

@@ -36,7 +36,7 @@ final class Wait {
     return Duration.ofNanos(System.nanoTime() - nanos);
   }
 
-  static String seconds(Duration duration) {
+  static String formatSeconds(Duration duration) {
     return String.format(Locale.ROOT, "%.1f s", duration.toMillis() / 1000.0);
   }
 }

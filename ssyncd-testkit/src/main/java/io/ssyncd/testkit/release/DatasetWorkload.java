@@ -3,7 +3,7 @@ package io.ssyncd.testkit.release;
 import static io.ssyncd.testkit.ControlCall.request;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -15,12 +15,12 @@ import java.util.SortedMap;
  * each change.
  */
 final class DatasetWorkload implements Workload {
-  private final Testbed testbed;
+  private final ReleaseTestbed testbed;
   private final Map<String, SortedMap<String, String>> generations = new LinkedHashMap<>();
   private String newest = "";
   private long newestEpochSecond;
 
-  DatasetWorkload(Testbed testbed) {
+  DatasetWorkload(ReleaseTestbed testbed) {
     this.testbed = testbed;
   }
 
@@ -30,7 +30,7 @@ final class DatasetWorkload implements Workload {
   }
 
   @Override
-  public void change(Member leader, int round) {
+  public void change(DaemonMember leader, int round) {
     boolean first = generations.isEmpty();
     if (first) {
       testbed.createDataset(leader);
@@ -44,8 +44,9 @@ final class DatasetWorkload implements Workload {
         .cluster()
         .awaitThat("the next second", () -> Instant.now().getEpochSecond() > newestEpochSecond);
     newest =
-        Requests.require(
-                leader, request(first ? "data-start" : "data-snapshot").put("set", Testbed.DATASET))
+        TestbedRequests.sendExpectingSuccess(
+                leader,
+                request(first ? "data-start" : "data-snapshot").put("set", ReleaseTestbed.DATASET))
             .result()
             .path("generation")
             .asText();
@@ -55,13 +56,13 @@ final class DatasetWorkload implements Workload {
   }
 
   @Override
-  public void verify(Member leader) {
+  public void verify(DaemonMember leader) {
     testbed.awaitDatasetCopies(leader, newest);
     assertThat(TreeListing.of(testbed.dataset(leader)))
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));
-    for (Member member : testbed.cluster().members()) {
-      assertThat(Requests.dataset(member).path("generations").findValuesAsText("name"))
+    for (DaemonMember member : testbed.cluster().members()) {
+      assertThat(TestbedRequests.dataset(member).path("generations").findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
       // Only the newest dataset snapshot must exist, because a member that was down skips the
@@ -70,7 +71,7 @@ final class DatasetWorkload implements Workload {
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)
           .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));
-      assertThat(Requests.dataset(member).path("aside"))
+      assertThat(TestbedRequests.dataset(member).path("aside"))
           .as("data that %s has set aside", member.name())
           .isEmpty();
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.testkit.release;
 
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -63,7 +63,7 @@ final class EmbeddingPrograms {
         command.add(Files.write(source, resource.readAllBytes()).toString());
       }
     }
-    Command.run(command).ok();
+    ExternalCommand.run(command).assertSuccess();
     return classes;
   }
 
@@ -73,7 +73,8 @@ final class EmbeddingPrograms {
             .formatted(release.home(), classes, classPath(release));
     for (String program : programs) {
       Path data = Files.createTempDirectory(directory, "data");
-      Command.run(List.of("sh", "-c", script, "sh", program, data.toString())).ok();
+      ExternalCommand.run(List.of("sh", "-c", script, "sh", program, data.toString()))
+          .assertSuccess();
     }
   }
 

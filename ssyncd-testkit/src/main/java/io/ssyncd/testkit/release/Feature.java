@@ -1,13 +1,13 @@
 package io.ssyncd.testkit.release;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** What a {@link Testbed} can replicate in addition to Pound sessions. */
+/** What a {@link ReleaseTestbed} can replicate in addition to Pound sessions. */
 public enum Feature {
   RECENT("xt_recent tables", "ip", "iptables-legacy", "ip6tables-legacy"),
   NFT("nftables maps", "ip", "nft"),
@@ -18,7 +18,7 @@ public enum Feature {
 
   @SuppressWarnings(
       "ImmutableEnumChecker") // The warning is suppressed because the list comes from List.of and
-                              // is immutable.
+  // is immutable.
   private final List<String> programs;
 
   Feature(String description, String... programs) {
@@ -27,15 +27,15 @@ public enum Feature {
   }
 
   /** Why this machine cannot run the feature, or empty if it can. */
-  public Optional<String> obstacle() {
-    if (this != FILE_SET && !NetworkNamespace.allowed()) {
+  public Optional<String> findMissingPrerequisite() {
+    if (this != FILE_SET && !NetworkNamespace.isPermitted()) {
       return Optional.of("root is required");
     }
     if (this == DATASET && !Files.exists(Path.of("/dev/loop-control"))) {
       return Optional.of("this machine has no loop devices");
     }
     return programs.stream()
-        .filter(program -> Command.find(program).isEmpty())
+        .filter(program -> ExternalCommand.find(program).isEmpty())
         .findFirst()
         .map(program -> program + " is not installed (scripts/install-packages long-tests)");
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.util.Collections;
 import java.util.NavigableMap;
 import java.util.SortedMap;
@@ -13,10 +13,10 @@ import java.util.TreeMap;
 
 /** Publishes versions of the file set from the leader. */
 final class FileSetWorkload implements Workload {
-  private final Testbed testbed;
+  private final ReleaseTestbed testbed;
   private final NavigableMap<Long, SortedMap<String, String>> versions = new TreeMap<>();
 
-  FileSetWorkload(Testbed testbed) {
+  FileSetWorkload(ReleaseTestbed testbed) {
     this.testbed = testbed;
   }
 
@@ -26,33 +26,35 @@ final class FileSetWorkload implements Workload {
   }
 
   @Override
-  public void change(Member leader, int round) {
+  public void change(DaemonMember leader, int round) {
     TreeEdits.apply(testbed.fileSet(leader), round);
     SortedMap<String, String> tree = TreeListing.of(testbed.fileSet(leader));
     publish(leader, request("files-write").put("note", "round " + round), tree);
   }
 
   /** Rolls the set back to its first version, which creates a new version. */
-  void restoreFirstVersion(Member leader) {
+  void restoreFirstVersion(DaemonMember leader) {
     long first = versions.firstKey();
     publish(
         leader, request("files-restore").put("number", first), versions.firstEntry().getValue());
   }
 
-  private void publish(Member leader, ObjectNode request, SortedMap<String, String> tree) {
-    JsonNode version = Requests.require(leader, request.put("set", Testbed.FILE_SET)).result();
+  private void publish(DaemonMember leader, ObjectNode request, SortedMap<String, String> tree) {
+    JsonNode version =
+        TestbedRequests.sendExpectingSuccess(leader, request.put("set", ReleaseTestbed.FILE_SET))
+            .result();
     assertThat(version.path("result").asText()).as("result of %s", request).isEqualTo("live");
     versions.put(version.path("number").asLong(), tree);
   }
 
   @Override
-  public void verify(Member leader) {
+  public void verify(DaemonMember leader) {
     testbed.awaitFileVersion(versions.lastKey());
-    for (Member member : testbed.cluster().members()) {
+    for (DaemonMember member : testbed.cluster().members()) {
       assertThat(TreeListing.of(testbed.fileSet(member)))
           .as("file set on %s", member.name())
           .isEqualTo(versions.lastEntry().getValue());
-      assertThat(Requests.fileVersions(member))
+      assertThat(TestbedRequests.fileVersions(member))
           .as("file history on %s", member.name())
           .map(version -> version.path("number").asLong())
           .containsExactlyElementsOf(versions.descendingKeySet());

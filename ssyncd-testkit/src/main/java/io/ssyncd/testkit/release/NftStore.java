@@ -1,9 +1,9 @@
 package io.ssyncd.testkit.release;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -27,7 +27,7 @@ final class NftStore implements RecordStore {
       add rule inet shop choose udp dport 9 meta mark set ip saddr map @clients4
       add rule inet shop choose udp dport 9 meta mark set ip6 saddr . udp sport map @clients6
       """
-          .formatted(IPV4_MAP, IPV6_MAP, Testbed.RECORD_LIFETIME.toDays());
+          .formatted(IPV4_MAP, IPV6_MAP, ReleaseTestbed.RECORD_LIFETIME.toDays());
 
   /** An element in the output of {@code nft list map}; the groups are its key and its data. */
   private static final Pattern ELEMENT =
@@ -47,21 +47,21 @@ final class NftStore implements RecordStore {
   }
 
   @Override
-  public Set<String> add(Member member, int round) {
+  public Set<String> add(DaemonMember member, int round) {
     return Set.of(
         add(member, IPV4_MAP, "198.51.100." + round, 0x200 + round),
         add(member, IPV4_MAP, "198.51.100." + (100 + round), 0x300 + round),
         add(member, IPV6_MAP, "2001:db8::" + round + " . 443", 0x400 + round));
   }
 
-  private static String add(Member member, String map, String key, int mark) {
+  private static String add(DaemonMember member, String map, String key, int mark) {
     String data = "0x%x".formatted(mark);
     nft(member.host(), "add element %s { %s : %s }".formatted(map, key, data));
     return line(map, key, data);
   }
 
   @Override
-  public Set<String> read(Member member) {
+  public Set<String> read(DaemonMember member) {
     Set<String> lines = new HashSet<>();
     for (String map : List.of(IPV4_MAP, IPV6_MAP)) {
       ELEMENT
@@ -73,7 +73,7 @@ final class NftStore implements RecordStore {
   }
 
   @Override
-  public String line(JsonNode item) {
+  public String formatRecord(JsonNode item) {
     return line(item.path("scope").asText(), item.path("key").asText(), item.path("data").asText());
   }
 
@@ -85,8 +85,9 @@ final class NftStore implements RecordStore {
   }
 
   private static String nft(Host host, String commands) {
-    return Command.run(host.command(Command.find("nft").orElseThrow().toString(), commands))
-        .ok()
+    return ExternalCommand.run(
+            host.command(ExternalCommand.find("nft").orElseThrow().toString(), commands))
+        .assertSuccess()
         .out();
   }
 }

@@ -3,7 +3,7 @@ package io.ssyncd.testkit.release;
 import static java.util.stream.Collectors.toSet;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -23,26 +23,26 @@ final class PoundStore implements RecordStore {
   }
 
   @Override
-  public Set<String> add(Member member, int round) {
+  public Set<String> add(DaemonMember member, int round) {
     Set<String> added = new HashSet<>();
     for (int i = 0; i < SESSIONS_PER_ROUND; i++) {
       String key = "round" + round + "-" + i;
       int service = i % 2;
-      String backend = member.pound(Testbed.FARM).command("request " + service + " " + key);
+      String backend = member.pound(ReleaseTestbed.FARM).command("request " + service + " " + key);
       added.add(line(0, service, Integer.parseInt(backend), key));
     }
     return added;
   }
 
   @Override
-  public Set<String> read(Member member) {
-    return member.pound(Testbed.FARM).sessions().stream()
+  public Set<String> read(DaemonMember member) {
+    return member.pound(ReleaseTestbed.FARM).sessions().stream()
         .map(session -> String.join(" ", List.of(session.split(" ", -1)).subList(0, 4)))
         .collect(toSet());
   }
 
   @Override
-  public String line(JsonNode item) {
+  public String formatRecord(JsonNode item) {
     return line(
         item.path("listener").asInt(),
         item.path("service").asInt(),

@@ -2,7 +2,7 @@ package io.ssyncd.testkit.release;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -25,8 +25,8 @@ final class RecentStore implements RecordStore {
   RecentStore(BalancerNetwork network) throws IOException, InterruptedException {
     this.network = network;
     for (NetworkNamespace balancer : network.namespaces()) {
-      balancer.recentTable(IPV4_TABLE, false);
-      balancer.recentTable(IPV6_TABLE, true);
+      balancer.createRecentTable(IPV4_TABLE, false);
+      balancer.createRecentTable(IPV6_TABLE, true);
     }
   }
 
@@ -40,21 +40,21 @@ final class RecentStore implements RecordStore {
    * which allows 50 rounds.
    */
   @Override
-  public Set<String> add(Member member, int round) {
+  public Set<String> add(DaemonMember member, int round) {
     return Set.of(
-        hit(member, IPV4_TABLE, "203.0.113." + round, 1),
-        hit(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
-        hit(member, IPV6_TABLE, "2001:db8::" + round, 1));
+        addHits(member, IPV4_TABLE, "203.0.113." + round, 1),
+        addHits(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
+        addHits(member, IPV6_TABLE, "2001:db8::" + round, 1));
   }
 
   /**
    * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
    * {@code TABLE ADDRESS}.
    */
-  String hit(Member member, String table, String address, int times) {
+  String addHits(DaemonMember member, String table, String address, int times) {
     try {
       for (int i = 0; i < times; i++) {
-        Files.writeString(network.of(member).recentTables().resolve(table), "+" + address);
+        Files.writeString(network.of(member).recentTablesDirectory().resolve(table), "+" + address);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -63,11 +63,12 @@ final class RecentStore implements RecordStore {
   }
 
   @Override
-  public Set<String> read(Member member) {
+  public Set<String> read(DaemonMember member) {
     Set<String> lines = new HashSet<>();
     try {
       for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {
-        for (String row : Files.readAllLines(network.of(member).recentTables().resolve(table))) {
+        for (String row :
+            Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table))) {
           lines.add(line(table, row.substring("src=".length(), row.indexOf(' '))));
         }
       }
@@ -78,7 +79,7 @@ final class RecentStore implements RecordStore {
   }
 
   @Override
-  public String line(JsonNode item) {
+  public String formatRecord(JsonNode item) {
     return line(item.path("scope").asText(), item.path("address").asText());
   }
 

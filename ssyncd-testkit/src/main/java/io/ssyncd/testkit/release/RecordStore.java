@@ -1,7 +1,7 @@
 package io.ssyncd.testkit.release;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Set;
@@ -19,13 +19,13 @@ public interface RecordStore {
    * Adds a few records that are unique to this round to the member's Pound or kernel, and returns
    * them as text.
    */
-  Set<String> add(Member member, int round);
+  Set<String> add(DaemonMember member, int round);
 
   /** Returns all records in the member's Pound or kernel, as one string each. */
-  Set<String> read(Member member);
+  Set<String> read(DaemonMember member);
 
   /** Converts a JSON item of {@code ssyncdctl show} to the text form that {@link #read} returns. */
-  String line(JsonNode item);
+  String formatRecord(JsonNode item);
 
   /**
    * Returns the canonical form of an IP address. The kernel, nft and ssyncd abbreviate IPv6

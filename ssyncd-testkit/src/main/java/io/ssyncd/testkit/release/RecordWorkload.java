@@ -3,34 +3,35 @@ package io.ssyncd.testkit.release;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Cluster;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import java.util.Set;
 import java.util.TreeSet;
 
 /** Adds records to the leader's Pound or kernel. */
 final class RecordWorkload implements Workload {
-  private final Cluster cluster;
+  private final DaemonCluster cluster;
   private final RecordStore store;
   private final Set<String> acknowledged = new TreeSet<>();
 
-  RecordWorkload(Cluster cluster, RecordStore store) {
+  RecordWorkload(DaemonCluster cluster, RecordStore store) {
     this.cluster = cluster;
     this.store = store;
   }
 
   @Override
-  public void change(Member leader, int round) {
+  public void change(DaemonMember leader, int round) {
     Set<String> added = store.add(leader, round);
     cluster.awaitThat(
-        leader.name() + " commits " + added, () -> replicated(leader).containsAll(added));
+        leader.name() + " commits " + added,
+        () -> readReplicatedRecords(leader).containsAll(added));
     acknowledged.addAll(added);
   }
 
   @Override
-  public void verify(Member leader) {
-    for (Member member : cluster.members()) {
-      assertThat(replicated(member))
+  public void verify(DaemonMember leader) {
+    for (DaemonMember member : cluster.members()) {
+      assertThat(readReplicatedRecords(member))
           .as("%s records in the table of %s", store.kind(), member.name())
           .containsAll(acknowledged);
     }
@@ -39,8 +40,10 @@ final class RecordWorkload implements Workload {
         .containsAll(acknowledged);
   }
 
-  private Set<String> replicated(Member member) {
-    return Requests.records(member, store.kind()).stream().map(store::line).collect(toSet());
+  private Set<String> readReplicatedRecords(DaemonMember member) {
+    return TestbedRequests.records(member, store.kind()).stream()
+        .map(store::formatRecord)
+        .collect(toSet());
   }
 
   @Override

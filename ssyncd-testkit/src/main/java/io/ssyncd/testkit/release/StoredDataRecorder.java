@@ -6,10 +6,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.Cluster;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,14 +34,14 @@ public final class StoredDataRecorder {
    */
   private static final String PURGED_ADDRESS = "192.0.2.99";
 
-  private final Testbed testbed;
-  private final Cluster cluster;
+  private final ReleaseTestbed testbed;
+  private final DaemonCluster cluster;
   private final FileSetWorkload fileSet;
   private final DatasetWorkload dataset;
   private final List<Workload> workloads = new ArrayList<>();
   private int round;
 
-  private StoredDataRecorder(Testbed testbed) {
+  private StoredDataRecorder(ReleaseTestbed testbed) {
     this.testbed = testbed;
     cluster = testbed.cluster();
     fileSet = new FileSetWorkload(testbed);
@@ -56,8 +56,9 @@ public final class StoredDataRecorder {
    */
   public static void main(String[] args) throws IOException, InterruptedException {
     for (Feature feature : Feature.values()) {
-      if (feature.obstacle().isPresent()) {
-        System.err.println("cannot record " + feature + ": " + feature.obstacle().get());
+      if (feature.findMissingPrerequisite().isPresent()) {
+        System.err.println(
+            "cannot record " + feature + ": " + feature.findMissingPrerequisite().get());
         System.exit(69);
       }
     }
@@ -65,39 +66,40 @@ public final class StoredDataRecorder {
     Path output = Path.of(args[1]);
     Path directory = Files.createTempDirectory("baseline");
     Path stored = Files.createDirectory(directory.resolve("stored"));
-    try (Testbed testbed = Testbed.create(directory, Set.of(Feature.values()))) {
+    try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, Set.of(Feature.values()))) {
       JsonNode expected = new StoredDataRecorder(testbed).run(stored.resolve("saved.table"));
       testbed.saveTo(stored);
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
     }
     String archive = output.resolve("stored.tgz").toString();
-    Command.run(List.of("tar", "--sparse", "-czf", archive, "-C", stored.toString(), ".")).ok();
-    Command.run(List.of("rm", "-r", directory.toString())).ok();
+    ExternalCommand.run(List.of("tar", "--sparse", "-czf", archive, "-C", stored.toString(), "."))
+        .assertSuccess();
+    ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }
 
   private JsonNode run(Path savedTable) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
     changeAll("lb1");
-    Member leader = changeAll("lb2");
+    DaemonMember leader = changeAll("lb2");
 
     addEntryToPurge(leader);
     expected.set("savedRecords", records(leader));
-    leader.ctl("snapshot", "save", savedTable.toString()).ok();
+    leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
     // A purge makes every member take a Raft snapshot and drop the log before it.
-    leader.ctl("purge", "--address", PURGED_ADDRESS, "--yes").ok();
+    leader.runCtl("purge", "--address", PURGED_ADDRESS, "--yes").assertSuccess();
 
     changeAll("lb3");
     leader = changeAll("lb1");
 
     expected.set("records", records(leader));
-    expected.set("fileVersions", Requests.fileVersions(leader));
+    expected.set("fileVersions", TestbedRequests.fileVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.versions()));
-    expected.set("generations", Requests.dataset(leader).path("generations"));
+    expected.set("generations", TestbedRequests.dataset(leader).path("generations"));
     expected.set("datasetTrees", JSON.valueToTree(dataset.generations()));
     // Commits an entry and waits for all members, so that all logs hold the recorded state.
-    Requests.require(leader, request("digest"));
-    JsonNode status = cluster.awaitEqual();
+    TestbedRequests.sendExpectingSuccess(leader, request("digest"));
+    JsonNode status = cluster.awaitConvergence();
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));
     // A graceful stop would hand over leadership and the dataset, and so change the state again.
@@ -105,25 +107,25 @@ public final class StoredDataRecorder {
     return expected;
   }
 
-  private Member changeAll(String leaderName) {
-    Member leader = cluster.member(leaderName);
-    testbed.lead(leader);
+  private DaemonMember changeAll(String leaderName) {
+    DaemonMember leader = cluster.member(leaderName);
+    testbed.transferLeadershipTo(leader);
     round++;
     workloads.forEach(workload -> workload.change(leader, round));
-    cluster.awaitEqual();
+    cluster.awaitConvergence();
     workloads.forEach(workload -> workload.verify(leader));
     return leader;
   }
 
-  private void addEntryToPurge(Member leader) {
+  private void addEntryToPurge(DaemonMember leader) {
     for (RecordStore store : testbed.stores()) {
       if (store instanceof RecentStore recent) {
-        String line = recent.hit(leader, RecentStore.IPV4_TABLE, PURGED_ADDRESS, 1);
+        String line = recent.addHits(leader, RecentStore.IPV4_TABLE, PURGED_ADDRESS, 1);
         cluster.awaitThat(
             leader.name() + " commits " + line,
             () ->
-                Requests.records(leader, recent.kind()).stream()
-                    .map(recent::line)
+                TestbedRequests.records(leader, recent.kind()).stream()
+                    .map(recent::formatRecord)
                     .anyMatch(line::equals));
       }
     }
@@ -133,10 +135,10 @@ public final class StoredDataRecorder {
    * Returns the member's replicated records, without the fields that depend on the process or on
    * the current time.
    */
-  private ArrayNode records(Member member) {
+  private ArrayNode records(DaemonMember member) {
     ArrayNode records = JSON.createArrayNode();
     for (RecordStore store : testbed.stores()) {
-      for (JsonNode item : Requests.records(member, store.kind())) {
+      for (JsonNode item : TestbedRequests.records(member, store.kind())) {
         records.add(((ObjectNode) item).remove(List.of("name", "text")));
       }
     }

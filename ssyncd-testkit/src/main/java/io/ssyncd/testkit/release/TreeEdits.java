@@ -30,7 +30,7 @@ final class TreeEdits {
       byte[] binary = new byte[48];
       new Random(round).nextBytes(binary);
       write(keys.resolve(round + ".key"), binary, round);
-      if (NetworkNamespace.allowed()) {
+      if (NetworkNamespace.isPermitted()) {
         // Only root can change a file's owner. On Debian, UID 1 is the user daemon and GID 2 is the
         // group bin.
         Files.setAttribute(keys.resolve(round + ".key"), "unix:uid", 1);

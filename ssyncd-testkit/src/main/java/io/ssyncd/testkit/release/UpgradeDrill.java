@@ -5,12 +5,12 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.AcknowledgedSessions;
-import io.ssyncd.testkit.Clients;
-import io.ssyncd.testkit.Cluster;
-import io.ssyncd.testkit.Command;
 import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.SteadyClientTraffic;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,22 +47,22 @@ public final class UpgradeDrill implements AutoCloseable {
 
   private final Distribution old;
   private final Distribution next;
-  private final Testbed testbed;
-  private final Cluster cluster;
-  private final Clients clients;
+  private final ReleaseTestbed testbed;
+  private final DaemonCluster cluster;
+  private final SteadyClientTraffic clients;
   private final AcknowledgedSessions sessions = new AcknowledgedSessions();
   private final List<Workload> workloads = new ArrayList<>();
   private final Optional<FileSetWorkload> fileSet;
-  private final Map<Member, Distribution> installed = new HashMap<>();
+  private final Map<DaemonMember, Distribution> installed = new HashMap<>();
   private int round;
 
   private UpgradeDrill(
-      Testbed testbed, Set<Feature> features, Distribution old, Distribution next) {
+      ReleaseTestbed testbed, Set<Feature> features, Distribution old, Distribution next) {
     this.old = old;
     this.next = next;
     this.testbed = testbed;
     cluster = testbed.cluster();
-    clients = new Clients(cluster, Testbed.FARM, CLIENTS_PER_SECOND);
+    clients = new SteadyClientTraffic(cluster, ReleaseTestbed.FARM, CLIENTS_PER_SECOND);
     testbed.stores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
     if (features.contains(Feature.DATASET)) {
       workloads.add(new DatasetWorkload(testbed));
@@ -89,7 +89,7 @@ public final class UpgradeDrill implements AutoCloseable {
       boolean fromFirstRelease = isFirstRelease(old, directory);
       EmbeddingPrograms.run(directory, old, next, !fromFirstRelease);
       Set<Feature> features = usableFeatures(fromFirstRelease);
-      try (Testbed testbed = Testbed.create(directory, features);
+      try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
         drill.run(directory.resolve("saved.table"));
       }
@@ -97,15 +97,16 @@ public final class UpgradeDrill implements AutoCloseable {
       System.err.println("upgrade-drill: FAILED. The members' files are in " + directory);
       throw e;
     }
-    Command.run(List.of("rm", "-r", directory.toString())).ok();
+    ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
     System.exit(0);
   }
 
   /** The first release is the only one that rejects the {@code nft} section as unknown. */
   private static boolean isFirstRelease(Distribution release, Path directory) throws IOException {
     Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
-    Command.Result check =
-        Command.run(List.of(release.ssyncd().toString(), "--check", "--config", config.toString()));
+    ExternalCommand.Result check =
+        ExternalCommand.run(
+            List.of(release.ssyncd().toString(), "--check", "--config", config.toString()));
     return (check.out() + check.err()).contains("ssyncd.nft is unknown");
   }
 
@@ -120,7 +121,7 @@ public final class UpgradeDrill implements AutoCloseable {
         System.out.println("upgrade-drill: the old release does not support " + feature);
         continue;
       }
-      Optional<String> obstacle = feature.obstacle();
+      Optional<String> obstacle = feature.findMissingPrerequisite();
       obstacle.ifPresentOrElse(
           reason -> System.out.println("upgrade-drill: NOT TESTED: " + feature + ": " + reason),
           () -> features.add(feature));
@@ -131,69 +132,69 @@ public final class UpgradeDrill implements AutoCloseable {
   private void run(Path savedTable) {
     cluster.members().forEach(member -> install(member, old));
     cluster.startPounds().start();
-    Member leader = cluster.awaitLeader();
-    serve(leader);
-    leader.ctl("snapshot", "save", savedTable.toString()).ok();
+    DaemonMember leader = cluster.awaitLeader();
+    leadAndVerify(leader);
+    leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
     // Pound's timestamps are whole seconds, and later sessions must count as used after the save.
     long savedSecond = Instant.now().getEpochSecond();
     cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
 
-    List<Member> followers = cluster.followers();
-    Member first = followers.get(0);
-    replace(first, next);
-    replace(leader, next);
-    replace(first, old);
-    replace(first, next);
-    replace(followers.get(1), next);
+    List<DaemonMember> followers = cluster.followers();
+    DaemonMember first = followers.get(0);
+    restartWithRelease(first, next);
+    restartWithRelease(leader, next);
+    restartWithRelease(first, old);
+    restartWithRelease(first, next);
+    restartWithRelease(followers.get(1), next);
 
     restoreOldState(savedTable);
     System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
   }
 
-  private void install(Member member, Distribution distribution) {
+  private void install(DaemonMember member, Distribution distribution) {
     member.install(distribution);
     installed.put(member, distribution);
   }
 
   /** Restarts a member with another release, then lets one member of each release lead. */
-  private void replace(Member member, Distribution release) {
-    clients.come();
+  private void restartWithRelease(DaemonMember member, Distribution release) {
+    clients.start();
     int exit = member.stop();
     if (exit != TERMINATED) {
       throw new AssertionError(member.name() + " exited with " + exit + member.describe());
     }
-    Member leader = cluster.awaitLeader();
+    DaemonMember leader = cluster.awaitLeader();
     // Leave the file set unchanged, because publishing a version would wait 10 s for the stopped
     // member.
     changeRecordsAndDataset(leader);
     install(member, release);
     member.start();
-    serve(member);
+    leadAndVerify(member);
     cluster.members().stream()
         .filter(other -> !release.equals(installed.get(other)))
         .findFirst()
-        .ifPresent(this::serve);
+        .ifPresent(this::leadAndVerify);
   }
 
   /** Makes the member the leader, changes all state there, and verifies all members. */
-  private void serve(Member leader) {
-    testbed.lead(leader);
+  private void leadAndVerify(DaemonMember leader) {
+    testbed.transferLeadershipTo(leader);
     sessions.watch(cluster);
-    clients.come();
+    clients.start();
     changeRecordsAndDataset(leader);
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
-        () -> sessions.count(clients.at(leader)) >= CLIENTS_PER_STEP);
-    clients.leave();
+        () -> sessions.count(clients.keyPrefix(leader)) >= CLIENTS_PER_STEP);
+    clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
     fileSet.ifPresent(workload -> workload.change(leader, round));
     // Capture the acknowledged keys before waiting for the members to converge. A session that is
     // acknowledged later may not have reached the followers yet, so the next step checks it.
     Set<String> acknowledged = sessions.keys();
-    cluster.awaitEqual();
-    for (Member member : cluster.members()) {
-      assertThat(sessions.missingIn(member, Testbed.FARM))
+    cluster.awaitConvergence();
+    for (DaemonMember member : cluster.members()) {
+      assertThat(sessions.missingIn(member, ReleaseTestbed.FARM))
           .as("acknowledged client sessions that %s has lost", member.name())
           .doesNotContainAnyElementsOf(acknowledged);
     }
@@ -202,7 +203,7 @@ public final class UpgradeDrill implements AutoCloseable {
         "%s; %s leads; %d client sessions".formatted(releases(), leader.name(), sessions.count()));
   }
 
-  private void changeRecordsAndDataset(Member leader) {
+  private void changeRecordsAndDataset(DaemonMember leader) {
     round++;
     workloads.stream()
         .filter(workload -> !(workload instanceof FileSetWorkload))
@@ -215,20 +216,23 @@ public final class UpgradeDrill implements AutoCloseable {
    * workload may be missing.
    */
   private void restoreOldState(Path savedTable) {
-    cluster.awaitLeader().ctl("snapshot", "restore", savedTable.toString(), "--yes").ok();
-    Member leader = cluster.awaitLeader();
+    cluster
+        .awaitLeader()
+        .runCtl("snapshot", "restore", savedTable.toString(), "--yes")
+        .assertSuccess();
+    DaemonMember leader = cluster.awaitLeader();
     fileSet.ifPresent(workload -> workload.restoreFirstVersion(leader));
     verify(leader, "restored the old release's backups");
   }
 
-  private void verify(Member leader, String step) {
-    cluster.awaitEqual();
+  private void verify(DaemonMember leader, String step) {
+    cluster.awaitConvergence();
     workloads.forEach(workload -> workload.verify(leader));
     ControlCall.Reply digests =
         cluster.await(
             "all members report their digests",
             () ->
-                Optional.of(Requests.send(leader, request("digest")))
+                Optional.of(TestbedRequests.send(leader, request("digest")))
                     .filter(reply -> reply.exit() != INCOMPLETE));
     assertThat(digests.result().path("result").asText()).as("%s", digests).isEqualTo("equal");
     System.out.printf(

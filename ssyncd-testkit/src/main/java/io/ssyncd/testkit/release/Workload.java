@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 
 /** Changes one kind of replicated state and remembers what the cluster has acknowledged. */
 interface Workload {
@@ -9,14 +9,14 @@ interface Workload {
    *
    * @param round starts at 1 and increases with each call
    */
-  void change(Member leader, int round);
+  void change(DaemonMember leader, int round);
 
   /**
    * Checks that every member holds all acknowledged changes. All members must be running.
    *
    * @throws AssertionError if anything is missing or differs
    */
-  void verify(Member leader);
+  void verify(DaemonMember leader);
 
   /** Describes how many changes the cluster has acknowledged, such as {@code 3 file versions}. */
   String summary();

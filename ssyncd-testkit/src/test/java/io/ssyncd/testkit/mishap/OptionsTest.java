@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 
 class OptionsTest {
   private static List<Scenario> rounds(int seed) {
-    return Options.parse("--seed", "" + seed, "--rounds", "" + Mishaps.ALL.size()).scenarios();
+    return Options.parse("--seed", "" + seed, "--rounds", "" + MishapCatalog.ALL.size())
+        .scenarios();
   }
 
   @Test
@@ -18,11 +19,14 @@ class OptionsTest {
   }
 
   @Test
-  void appliesEveryMishapBeforeRepeatingOneAndIncludesPairs() {
-    assertThat(Mishaps.ALL).extracting(Mishap::name).hasSizeGreaterThan(25).doesNotHaveDuplicates();
+  void injectsEveryFaultBeforeRepeatingAndIncludesFaultPairs() {
+    assertThat(MishapCatalog.ALL)
+        .extracting(Mishap::name)
+        .hasSizeGreaterThan(25)
+        .doesNotHaveDuplicates();
     assertThat(rounds(7))
         .extracting(round -> round.steps().get(0).mishap())
-        .containsExactlyInAnyOrderElementsOf(Mishaps.ALL);
+        .containsExactlyInAnyOrderElementsOf(MishapCatalog.ALL);
     assertThat(rounds(7)).extracting(round -> round.steps().size()).containsOnly(1, 2);
   }
 
@@ -34,7 +38,7 @@ class OptionsTest {
   }
 
   @Test
-  void rejectsWrongArgumentsByName() {
+  void rejectsInvalidArgumentsAndNamesThem() {
     assertRejected("no-such-mishap", "--only", "no-such-mishap");
     assertRejected("reboot@nobody", "--only", "reboot@nobody");
     assertRejected("--rounds", "--rounds", "0");

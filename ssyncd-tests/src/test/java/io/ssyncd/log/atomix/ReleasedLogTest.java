@@ -5,18 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.files.OpenSets;
+import io.ssyncd.daemon.files.FileSetServiceFactory;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.data.Writers;
-import io.ssyncd.data.cluster.ClusterData;
-import io.ssyncd.data.disk.Drivers;
+import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.cluster.DatasetClusterService;
+import io.ssyncd.data.disk.DatasetDrivers;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.system.RecordLines;
-import io.ssyncd.system.Released;
+import io.ssyncd.system.ReleasedDataArchive;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.testkit.release.Releases;
@@ -41,14 +41,14 @@ import org.junit.jupiter.params.provider.MethodSource;
  * ReleasedClusterTest} starts daemons on the same data.
  */
 class ReleasedLogTest {
-  private static final Map<String, Released> RELEASES = new HashMap<>();
+  private static final Map<String, ReleasedDataArchive> RELEASES = new HashMap<>();
 
   @TempDir static Path dir;
 
   @BeforeAll
   static void unpack() throws IOException {
     for (String release : Releases.all()) {
-      RELEASES.put(release, Released.unpack(release, dir));
+      RELEASES.put(release, ReleasedDataArchive.unpack(release, dir));
     }
   }
 
@@ -56,7 +56,7 @@ class ReleasedLogTest {
   @MethodSource("io.ssyncd.testkit.release.Releases#all")
   void snapshotAndLogOfEachMemberYieldTheStateThatTheReleaseReported(String release)
       throws Exception {
-    Released released = RELEASES.get(release);
+    ReleasedDataArchive released = RELEASES.get(release);
     JsonNode expected = released.expected();
     assertThat(released.members()).hasSize(3);
     for (Path member : released.members()) {
@@ -82,8 +82,8 @@ class ReleasedLogTest {
 
   @ParameterizedTest
   @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
-  void savedTableHoldsTheRecordsThatWereSaved(String release) throws IOException {
-    Released released = RELEASES.get(release);
+  void exportedSnapshotContainsTheSavedRecords(String release) throws IOException {
+    ReleasedDataArchive released = RELEASES.get(release);
     assertThat(savedRecords(released))
         .map(RecordLines::of)
         .containsExactlyInAnyOrderElementsOf(
@@ -103,7 +103,7 @@ class ReleasedLogTest {
     assertThat(kinds).filteredOn(Kind.RECENT::equals).hasSize(51);
   }
 
-  private static List<SessionRecord> savedRecords(Released released) throws IOException {
+  private static List<SessionRecord> savedRecords(ReleasedDataArchive released) throws IOException {
     List<SessionRecord> records = new ArrayList<>();
     try (InputStream file = Files.newInputStream(released.savedTable())) {
       SavedTableReader reader = new SavedTableReader(file);
@@ -130,10 +130,13 @@ class ReleasedLogTest {
 
   /** The services hold no sets on this host, so they apply entries without touching any disk. */
   private static SessionTable emptyTable(Settings settings) {
-    ClusterService files = OpenSets.of(settings, List.of());
+    ClusterService files = FileSetServiceFactory.create(settings, List.of());
     ClusterService data =
-        new ClusterData(
-            settings.data().orElseThrow(), settings.node().log(), Drivers::open, new NoWriters());
+        new DatasetClusterService(
+            settings.data().orElseThrow(),
+            settings.node().log(),
+            DatasetDrivers::create,
+            new NoWriters());
     SessionTable table = new SessionTable(Map.of(files.code(), files, data.code(), data));
     data.start(linkTo(table));
     return table;
@@ -162,14 +165,14 @@ class ReleasedLogTest {
     return counts;
   }
 
-  private static final class NoWriters implements Writers {
+  private static final class NoWriters implements DatasetApplications {
     @Override
-    public boolean stopped() {
+    public boolean haveStopped() {
       return true;
     }
 
     @Override
-    public void live(String set) {
+    public void onDatasetLive(String set) {
       throw new AssertionError("dataset " + set + " went live without a running node");
     }
   }

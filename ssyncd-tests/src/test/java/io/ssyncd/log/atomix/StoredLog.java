@@ -47,13 +47,14 @@ record StoredLog(LogConfig config) {
   /** Applies the entries after the table's index, and returns the table's digest after each. */
   List<String> replay(SessionTable table) {
     List<String> digests = new ArrayList<>();
-    try (RaftLog log = new LogFiles(config).storage(AtomixTuning.defaults().segmentBytes()).openLog();
+    try (RaftLog log =
+            new LogFiles(config).buildStorage(AtomixTuning.defaults().segmentBytes()).openLog();
         RaftLogReader reader = log.openReader(1, JournalReader.Mode.ALL)) {
       while (reader.hasNext()) {
         Indexed<RaftLogEntry> next = reader.next();
         if (next.index() > table.appliedIndex()
             && next.entry() instanceof CommandEntry command
-            && command.operation().id().id().equals(TableService.APPLY.id())) {
+            && command.operation().id().id().equals(StateMachineService.APPLY.id())) {
           table.apply(next.index(), command.timestamp(), command.operation().value());
           digests.add(table.digest());
         }

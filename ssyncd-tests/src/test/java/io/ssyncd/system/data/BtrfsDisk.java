@@ -5,47 +5,48 @@ import java.nio.file.Path;
 import java.util.Set;
 
 /** The set is a subvolume. */
-final class BtrfsDisk extends Disk {
+final class BtrfsDisk extends DatasetTestDisk {
   private final Path copies;
 
   BtrfsDisk(Path dir) {
     super(DataHost.btrfs(dir, BYTES));
-    copies = host.mount().resolve("copies");
-    host.run("mount", "-o", "remount,noatime", host.mount().toString()).ok();
+    copies = host.mountPoint().resolve("copies");
+    host.run("mount", "-o", "remount,noatime", host.mountPoint().toString()).assertSuccess();
   }
 
   @Override
-  String keys() {
-    return "btrfs = \"%s\", copies = \"%s\"".formatted(place(), copies);
+  String configSettings() {
+    return "btrfs = \"%s\", copies = \"%s\"".formatted(livePath(), copies);
   }
 
   @Override
   void create() {
-    sh("btrfs subvolume create www; mkdir www/child").ok();
+    sh("btrfs subvolume create www; mkdir www/child").assertSuccess();
   }
 
   @Override
-  void reclaim() {
-    sh("btrfs filesystem sync .").ok();
+  void reclaimFreeSpace() {
+    sh("btrfs filesystem sync .").assertSuccess();
   }
 
   @Override
   void wipe() {
-    sh("find copies -inum 256 -prune -exec btrfs subvolume delete {} +; rm -r copies").ok();
+    sh("find copies -inum 256 -prune -exec btrfs subvolume delete {} +; rm -r copies")
+        .assertSuccess();
   }
 
   @Override
-  Set<String> copy(String generation) {
+  Set<String> generationContents(String generation) {
     return contents(copies.resolve(SET + "@ssyncd-" + generation));
   }
 
   @Override
-  Set<String> aside(String name) {
+  Set<String> preservedCopyContents(String name) {
     return contents(copies.resolve(name));
   }
 
   @Override
-  String pattern(Step step) {
+  String commandPattern(Step step) {
     return switch (step) {
       case SNAPSHOT -> "subvolume snapshot -r *";
       case SEND -> "send -q *";

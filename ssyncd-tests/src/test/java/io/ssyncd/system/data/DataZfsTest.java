@@ -5,9 +5,9 @@ import org.junit.jupiter.api.Tag;
 
 /** With ZFS in user space. */
 @Tag("share-6")
-class DataZfsTest extends DataStories {
+class DataZfsTest extends DatasetFaultScenarios {
   @Override
-  Disk disk(Path dir) {
+  DatasetTestDisk disk(Path dir) {
     return new ZfsDisk(dir);
   }
 }

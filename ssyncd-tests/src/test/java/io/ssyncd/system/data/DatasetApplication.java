@@ -4,7 +4,7 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.ssyncd.system.data.WriteLedger.Write;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -50,11 +50,11 @@ final class DatasetApplication implements AutoCloseable {
 
   /** A file that stays open whatever the hooks say. */
   final class OpenFile implements AutoCloseable {
-    private final Member member;
+    private final DaemonMember member;
     private final String path;
     private final FileChannel channel;
 
-    private OpenFile(Member member, String path) throws IOException {
+    private OpenFile(DaemonMember member, String path) throws IOException {
       this.member = member;
       this.path = path;
       Path file = testbed.live(member).resolve(path);
@@ -118,7 +118,7 @@ final class DatasetApplication implements AutoCloseable {
   }
 
   /** Writes although the hooks may have said to stop. Returns false without a live directory. */
-  synchronized boolean writeIgnoringHooks(Member member, int padding) throws IOException {
+  synchronized boolean writeIgnoringHooks(DaemonMember member, int padding) throws IOException {
     try {
       return writeOnce(member, padding);
     } catch (NoSuchFileException notLive) {
@@ -127,7 +127,7 @@ final class DatasetApplication implements AutoCloseable {
   }
 
   /** Opens a log. Returns empty if the member has no live directory. */
-  synchronized Optional<OpenFile> open(Member member) throws IOException {
+  synchronized Optional<OpenFile> open(DaemonMember member) throws IOException {
     try {
       return Optional.of(new OpenFile(member, directory() + "/log-0"));
     } catch (NoSuchFileException notLive) {
@@ -157,12 +157,12 @@ final class DatasetApplication implements AutoCloseable {
     executor.submit(() -> {}).get();
   }
 
-  private void onLeader(Predicate<Member> action) {
+  private void onLeader(Predicate<DaemonMember> action) {
     testbed.cluster().await("the application writes", () -> testbed.serving().filter(action));
   }
 
   /** The other half of this protocol is in {@code data/application-hook}. */
-  private synchronized boolean ifRunning(Member member, FileAction action) {
+  private synchronized boolean ifRunning(DaemonMember member, FileAction action) {
     Path writing = testbed.file(member, "writing");
     try {
       Files.createFile(writing);
@@ -176,7 +176,7 @@ final class DatasetApplication implements AutoCloseable {
     }
   }
 
-  private boolean writeOnce(Member member, int padding) throws IOException {
+  private boolean writeOnce(DaemonMember member, int padding) throws IOException {
     String name = padding > 0 || sequence % 3 == 0 ? "file-" + sequence : "log-" + sequence % 2;
     try (OpenFile file = new OpenFile(member, directory() + "/" + name)) {
       file.append(padding);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.data.DatasetApplication.OpenFile;
 import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,10 +55,12 @@ final class DatasetFaults {
   }
 
   private static final int EXIT_ON_SIGTERM = 143;
-  private static final List<Disk.Step> PULL_STEPS =
-      List.of(Disk.Step.SNAPSHOT, Disk.Step.SEND, Disk.Step.RECEIVE);
+  private static final List<DatasetTestDisk.Step> PULL_STEPS =
+      List.of(
+          DatasetTestDisk.Step.SNAPSHOT, DatasetTestDisk.Step.SEND, DatasetTestDisk.Step.RECEIVE);
 
-  private static final List<Disk.Step> HANDOVER_STEPS = List.of(Disk.Step.values());
+  private static final List<DatasetTestDisk.Step> HANDOVER_STEPS =
+      List.of(DatasetTestDisk.Step.values());
 
   private final DatasetTestbed testbed;
   private final DatasetApplication application;
@@ -82,13 +84,13 @@ final class DatasetFaults {
   /** Applies one fault and undoes it. The next fault may hit members that are still recovering. */
   void apply(Kind kind) throws IOException, InterruptedException {
     writeAndMaybeSnapshot();
-    Member leader = testbed.awaitServing();
-    Member standby = pick(testbed.others(leader));
+    DaemonMember leader = testbed.awaitServing();
+    DaemonMember standby = pick(testbed.others(leader));
     history.accept(kind + " with leader " + leader.name() + " and standby " + standby.name());
     counts.merge(kind.name(), 1, Integer::sum);
     switch (kind) {
       case SNAPSHOTS -> takeGenerations();
-      case SWITCH -> testbed.insist(standby, DatasetTestbed.switchToMaster());
+      case SWITCH -> testbed.retryUntilSuccess(standby, DatasetTestbed.switchToMaster());
       case MAINTENANCE -> maintenance(leader);
       case STOP_LEADER -> stop(leader);
       case OPEN_FILE -> switchWithOpenFile(leader, standby);
@@ -109,7 +111,8 @@ final class DatasetFaults {
         writeOn(leader);
         if (random.nextBoolean()) {
           history.accept("request a snapshot from the isolated leader");
-          Future<?> unused = DatasetTestbed.send(leader, DataCluster.ofTheSet("data-snapshot"));
+          Future<?> unused =
+              DatasetTestbed.send(leader, DatasetTestCluster.datasetRequest("data-snapshot"));
         }
         continueWithout(leader, true);
       }
@@ -152,22 +155,25 @@ final class DatasetFaults {
                 () ->
                     testbed
                         .serving()
-                        .flatMap(on -> DataCluster.ask(on, DataCluster.ofTheSet("data-snapshot"))))
+                        .flatMap(
+                            on ->
+                                DatasetTestCluster.tryRequest(
+                                    on, DatasetTestCluster.datasetRequest("data-snapshot"))))
             .path("generation")
             .asText();
     history.accept("snapshot " + generation);
   }
 
-  private void maintenance(Member leader) {
-    testbed.insist(leader, ControlCall.request("maintenance").put("to", "on"));
+  private void maintenance(DaemonMember leader) {
+    testbed.retryUntilSuccess(leader, ControlCall.request("maintenance").put("to", "on"));
     testbed.cluster().await("a new leader", () -> testbed.serving().filter(on -> on != leader));
-    testbed.insist(leader, ControlCall.request("maintenance").put("to", "off"));
+    testbed.retryUntilSuccess(leader, ControlCall.request("maintenance").put("to", "off"));
   }
 
-  private void stop(Member leader) {
+  private void stop(DaemonMember leader) {
     if (random.nextBoolean()) {
       history.accept("drain " + leader.name());
-      testbed.insist(leader, ControlCall.request("drain"));
+      testbed.retryUntilSuccess(leader, ControlCall.request("drain"));
     } else {
       history.accept("SIGTERM to " + leader.name());
       leader.stop();
@@ -178,7 +184,7 @@ final class DatasetFaults {
     testbed.awaitServing();
   }
 
-  private void switchWithOpenFile(Member leader, Member standby) throws IOException {
+  private void switchWithOpenFile(DaemonMember leader, DaemonMember standby) throws IOException {
     boolean writeAfterwards = random.nextInt(4) > 0;
     Optional<OpenFile> opened = application.open(leader);
     if (opened.isEmpty()) {
@@ -187,7 +193,7 @@ final class DatasetFaults {
     }
     try (OpenFile file = opened.get()) {
       file.append(0);
-      testbed.insist(standby, DatasetTestbed.switchToMaster());
+      testbed.retryUntilSuccess(standby, DatasetTestbed.switchToMaster());
       application.write();
       if (writeAfterwards) {
         history.accept("write to the open file on " + leader.name());
@@ -197,20 +203,20 @@ final class DatasetFaults {
   }
 
   /** Blocks a btrfs command, then kills or isolates its member or the peer of that member. */
-  private void interrupt(Member leader, Member standby, Kind kind)
+  private void interrupt(DaemonMember leader, DaemonMember standby, Kind kind)
       throws IOException, InterruptedException {
     boolean handover = kind != Kind.KILL_IN_PULL;
-    Disk.Step step = pick(handover ? HANDOVER_STEPS : PULL_STEPS);
-    boolean stream = step == Disk.Step.SEND || step == Disk.Step.RECEIVE;
+    DatasetTestDisk.Step step = pick(handover ? HANDOVER_STEPS : PULL_STEPS);
+    boolean stream = step == DatasetTestDisk.Step.SEND || step == DatasetTestDisk.Step.RECEIVE;
     String moment = pick(stream ? List.of("BEFORE", "AMID", "AFTER") : List.of("BEFORE", "AFTER"));
     boolean hitPeer = random.nextInt(3) == 0;
-    String trap = moment + " " + testbed.disk(leader).pattern(step);
-    Optional<Member> blocked =
+    String trap = moment + " " + testbed.disk(leader).commandPattern(step);
+    Optional<DaemonMember> blocked =
         handover ? blockHandover(trap, leader, standby) : blockPull(trap, standby);
     noteTrap(blocked, moment, step);
 
-    Member target = blocked.orElse(standby);
-    Member victim = !hitPeer ? target : target == leader ? standby : leader;
+    DaemonMember target = blocked.orElse(standby);
+    DaemonMember victim = !hitPeer ? target : target == leader ? standby : leader;
     if (kind == Kind.SPLIT_IN_HANDOVER) {
       isolate(victim);
     } else {
@@ -221,32 +227,36 @@ final class DatasetFaults {
   }
 
   /** Isolates the leader, then kills its successor while that goes live. */
-  private void interruptFailover(Member leader) throws IOException, InterruptedException {
+  private void interruptFailover(DaemonMember leader) throws IOException, InterruptedException {
     String moment = pick(List.of("BEFORE", "AFTER"));
-    testbed.setTrap(moment + " " + testbed.disk(leader).pattern(Disk.Step.GO_LIVE));
+    testbed.setTrap(
+        moment + " " + testbed.disk(leader).commandPattern(DatasetTestDisk.Step.GO_LIVE));
     isolate(leader);
     maybeWriteOn(leader);
     // A leader that had just handed over causes no failover, and the trap is missed.
-    Optional<Member> blocked = testbed.awaitTrap(() -> testbed.serving().isPresent());
-    noteTrap(blocked, moment, Disk.Step.GO_LIVE);
+    Optional<DaemonMember> blocked = testbed.awaitTrap(() -> testbed.serving().isPresent());
+    noteTrap(blocked, moment, DatasetTestDisk.Step.GO_LIVE);
     blocked.ifPresent(this::kill);
     testbed.releaseTrap();
     maybeWriteOn(leader);
   }
 
-  private void noteTrap(Optional<Member> blocked, String moment, Disk.Step step) {
+  private void noteTrap(Optional<DaemonMember> blocked, String moment, DatasetTestDisk.Step step) {
     history.accept(
-        blocked.map(Member::name).orElse("no member") + " is blocked " + moment + " " + step);
+        blocked.map(DaemonMember::name).orElse("no member") + " is blocked " + moment + " " + step);
     counts.merge(blocked.isPresent() ? "blocked in " + step : "trap missed", 1, Integer::sum);
   }
 
-  private Optional<Member> blockPull(String trap, Member standby) throws IOException {
+  private Optional<DaemonMember> blockPull(String trap, DaemonMember standby) throws IOException {
     testbed.awaitCopy(standby);
     application.writeLarge();
     testbed.setTrap(trap);
     Future<?> pulled =
-        DatasetTestbed.send(standby, DataCluster.ofTheSet("data-snapshot"))
-            .thenRun(() -> DataCluster.ask(standby, DataCluster.ofTheSet("data-pull")));
+        DatasetTestbed.send(standby, DatasetTestCluster.datasetRequest("data-snapshot"))
+            .thenRun(
+                () ->
+                    DatasetTestCluster.tryRequest(
+                        standby, DatasetTestCluster.datasetRequest("data-pull")));
     return testbed.awaitTrap(pulled::isDone);
   }
 
@@ -254,8 +264,8 @@ final class DatasetFaults {
    * The application writes and sets the trap while its stop hook runs. So the trap catches the last
    * generation of the old leader, and not the one that a switch replicates beforehand.
    */
-  private Optional<Member> blockHandover(String trap, Member leader, Member standby)
-      throws IOException {
+  private Optional<DaemonMember> blockHandover(
+      String trap, DaemonMember leader, DaemonMember standby) throws IOException {
     testbed.awaitCopy(standby);
     Future<?> switched;
     Path delay = Files.createFile(testbed.file(leader, "slow-stop"));
@@ -275,7 +285,7 @@ final class DatasetFaults {
   }
 
   /** Writes on the lost member and, after a failover, on the leader of the other two. */
-  private void continueWithout(Member lost, boolean awaitFailover) throws IOException {
+  private void continueWithout(DaemonMember lost, boolean awaitFailover) throws IOException {
     maybeWriteOn(lost);
     if (awaitFailover) {
       history.accept("the dataset is live on " + testbed.awaitServing().name());
@@ -284,24 +294,24 @@ final class DatasetFaults {
     }
   }
 
-  private void maybeWriteOn(Member member) throws IOException {
+  private void maybeWriteOn(DaemonMember member) throws IOException {
     if (random.nextBoolean()) {
       writeOn(member);
     }
   }
 
-  private void writeOn(Member member) throws IOException {
+  private void writeOn(DaemonMember member) throws IOException {
     if (application.writeIgnoringHooks(member, 0)) {
       history.accept("write on " + member.name());
     }
   }
 
-  private void kill(Member member) {
+  private void kill(DaemonMember member) {
     history.accept("kill -9 " + member.name());
     member.kill();
   }
 
-  private void isolate(Member member) throws IOException, InterruptedException {
+  private void isolate(DaemonMember member) throws IOException, InterruptedException {
     history.accept("isolate " + member.name());
     testbed.isolate(member);
   }

@@ -4,11 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -35,9 +35,9 @@ final class DatasetTestbed {
 
   private final Path dir;
   private final BalancerNetwork network;
-  private final Map<String, Disk> disks = new HashMap<>();
-  private final Set<Member> isolated = new HashSet<>();
-  private Optional<Cluster> cluster = Optional.empty();
+  private final Map<String, DatasetTestDisk> disks = new HashMap<>();
+  private final Set<DaemonMember> isolated = new HashSet<>();
+  private Optional<DaemonCluster> cluster = Optional.empty();
 
   DatasetTestbed(Path dir) throws IOException, InterruptedException {
     this.dir = dir;
@@ -51,34 +51,37 @@ final class DatasetTestbed {
     for (String name : NAMES) {
       hosts.add(prepareHost(name, spec));
     }
-    cluster = Optional.of(spec.on(hosts).build());
-    Member first = cluster().members().get(0);
+    cluster = Optional.of(spec.onHosts(hosts).build());
+    DaemonMember first = cluster().members().get(0);
     disk(first).create();
     cluster().start().awaitLeader();
     cluster()
         .awaitThat(
             "the dataset is started",
             () -> {
-              insist(first, switchToMaster());
-              return DataCluster.status(first).hasNonNull("live")
-                  || DataCluster.ask(first, DataCluster.ofTheSet("data-start")).isPresent();
+              retryUntilSuccess(first, switchToMaster());
+              return DatasetTestCluster.status(first).hasNonNull("live")
+                  || DatasetTestCluster.tryRequest(
+                          first, DatasetTestCluster.datasetRequest("data-start"))
+                      .isPresent();
             });
   }
 
   private Host prepareHost(String name, ClusterSpec spec) throws IOException {
-    Path own = own(name);
-    Disk disk = new BtrfsDisk(own);
+    Path own = hostDirectory(name);
+    DatasetTestDisk disk = new BtrfsDisk(own);
     disks.put(name, disk);
     install("tool", own.resolve("btrfs"));
     install("application-hook", own.resolve("hook"));
-    spec.lineOf(name, "data.sets.%s { %s }".formatted(Disk.SET, disk.keys()));
+    spec.addMemberConfigLine(
+        name, "data.sets.%s { %s }".formatted(DatasetTestDisk.SET, disk.configSettings()));
     for (String event : List.of("data-live", "draining", "follower")) {
-      spec.lineOf(name, "hooks.%s = [\"%s\"]".formatted(event, own.resolve("hook")));
+      spec.addMemberConfigLine(name, "hooks.%s = [\"%s\"]".formatted(event, own.resolve("hook")));
     }
     int index = NAMES.indexOf(name);
     List<String> before = new ArrayList<>();
     before.addAll(List.of("nsenter", "--net=/run/netns/" + network.namespaces().get(index).name()));
-    before.addAll(disk.host.before());
+    before.addAll(disk.host.commandPrefix());
     before.addAll(List.of("sh", "-c", "PATH=$0:$PATH; exec \"$@\"", own.toString()));
     return new Host(network.hosts().get(index).address(), before);
   }
@@ -90,35 +93,35 @@ final class DatasetTestbed {
     Files.setPosixFilePermissions(target, PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
-  Cluster cluster() {
+  DaemonCluster cluster() {
     return cluster.orElseThrow();
   }
 
-  Disk disk(Member member) {
+  DatasetTestDisk disk(DaemonMember member) {
     return disks.get(member.name());
   }
 
-  private Path own(String member) {
+  private Path hostDirectory(String member) {
     return dir.resolve(member + ".own");
   }
 
   /** A flag file that the test shares with the scripts of one host. */
-  Path file(Member member, String name) {
-    return own(member.name()).resolve(name);
+  Path file(DaemonMember member, String name) {
+    return hostDirectory(member.name()).resolve(name);
   }
 
   /** The member's live directory, as this process sees it. */
-  Path live(Member member) {
-    return disk(member).host.seen(disk(member).place());
+  Path live(DaemonMember member) {
+    return disk(member).host.pathFromOutside(disk(member).livePath());
   }
 
   /** The member's {@code copies} directory, as this process sees it. */
-  Path copies(Member member) {
+  Path copies(DaemonMember member) {
     return live(member).resolveSibling("copies");
   }
 
   /** The names in the member's {@code copies} directory. */
-  List<String> copyNames(Member member) {
+  List<String> copyNames(DaemonMember member) {
     if (!Files.exists(copies(member))) {
       return List.of();
     }
@@ -129,19 +132,19 @@ final class DatasetTestbed {
     }
   }
 
-  List<Member> others(Member member) {
+  List<DaemonMember> others(DaemonMember member) {
     return cluster().members().stream().filter(each -> each != member).toList();
   }
 
   /** The connected leader, if the dataset is live there and its application has been started. */
-  Optional<Member> serving() {
+  Optional<DaemonMember> serving() {
     return cluster().running().stream()
         .filter(each -> !isolated.contains(each) && Files.exists(file(each, "running")))
         .filter(DatasetTestbed::serves)
         .findFirst();
   }
 
-  private static boolean serves(Member member) {
+  private static boolean serves(DaemonMember member) {
     JsonNode status = member.status().orElse(MissingNode.getInstance());
     JsonNode set = status.path("data").path(0);
     return status.path("state").asText().equals("INGESTING")
@@ -149,7 +152,7 @@ final class DatasetTestbed {
         && set.path("serving").asBoolean();
   }
 
-  Member awaitServing() {
+  DaemonMember awaitServing() {
     return cluster().await("the dataset is live on the leader", this::serving);
   }
 
@@ -158,33 +161,39 @@ final class DatasetTestbed {
   }
 
   /** Repeats a request until it succeeds. */
-  JsonNode insist(Member member, ObjectNode request) {
+  JsonNode retryUntilSuccess(DaemonMember member, ObjectNode request) {
     return cluster()
-        .await(member.name() + " accepts " + request, () -> DataCluster.ask(member, request));
+        .await(
+            member.name() + " accepts " + request,
+            () -> DatasetTestCluster.tryRequest(member, request));
   }
 
   /** Sends a request once, without waiting for the response. */
-  static CompletableFuture<?> send(Member member, ObjectNode request) {
+  static CompletableFuture<?> send(DaemonMember member, ObjectNode request) {
     return CompletableFuture.supplyAsync(
-        () -> DataCluster.ask(member, request), task -> new Thread(task, "request").start());
+        () -> DatasetTestCluster.tryRequest(member, request),
+        task -> new Thread(task, "request").start());
   }
 
   /** Takes the member's link down, which cuts both Raft and the data port. */
-  void isolate(Member member) throws IOException, InterruptedException {
+  void isolate(DaemonMember member) throws IOException, InterruptedException {
     network.isolate(member);
     isolated.add(member);
   }
 
   /** Waits until a standby is connected and has the newest generation. */
-  void awaitCopy(Member standby) {
+  void awaitCopy(DaemonMember standby) {
     cluster()
         .awaitThat(
             standby.name() + " has the newest generation",
             () -> {
-              JsonNode set = DataCluster.status(standby);
+              JsonNode set = DatasetTestCluster.status(standby);
               return set.path("serving").asBoolean()
                   && (set.path("live").asText().equals(standby.name())
-                      || DataCluster.copy(set, standby).path("state").asText().equals("same"));
+                      || DatasetTestCluster.copy(set, standby)
+                          .path("state")
+                          .asText()
+                          .equals("same"));
             });
   }
 
@@ -196,7 +205,7 @@ final class DatasetTestbed {
   /**
    * Returns the blocked member, or empty if the operation finishes without running that command.
    */
-  Optional<Member> awaitTrap(BooleanSupplier finished) throws IOException {
+  Optional<DaemonMember> awaitTrap(BooleanSupplier finished) throws IOException {
     cluster()
         .awaitThat("a command is blocked", () -> trapped().isPresent() || finished.getAsBoolean());
     return Files.deleteIfExists(dir.resolve("trap"))
@@ -204,21 +213,21 @@ final class DatasetTestbed {
         : Optional.of(cluster().await("the command that took the trap is blocked", this::trapped));
   }
 
-  private Optional<Member> trapped() {
+  private Optional<DaemonMember> trapped() {
     return cluster().members().stream().filter(each -> Files.exists(file(each, "held"))).findAny();
   }
 
   /** Lets a blocked command fail. */
   void releaseTrap() throws IOException {
-    for (Member member : cluster().members()) {
+    for (DaemonMember member : cluster().members()) {
       Files.deleteIfExists(file(member, "held"));
     }
   }
 
   /** Reconnects and starts all members. Does not wait for them. */
   void repair() throws IOException, InterruptedException {
-    for (Member member : isolated) {
-      network.join(member);
+    for (DaemonMember member : isolated) {
+      network.reconnect(member);
     }
     isolated.clear();
     cluster().start();

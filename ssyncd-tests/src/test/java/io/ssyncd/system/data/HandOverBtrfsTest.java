@@ -3,9 +3,9 @@ package io.ssyncd.system.data;
 import java.nio.file.Path;
 
 /** With btrfs of the running kernel. */
-class HandOverBtrfsTest extends HandOverStories {
+class HandOverBtrfsTest extends DatasetHandoverScenarios {
   @Override
-  Disk disk(Path dir) {
+  DatasetTestDisk disk(Path dir) {
     return new BtrfsDisk(dir);
   }
 }

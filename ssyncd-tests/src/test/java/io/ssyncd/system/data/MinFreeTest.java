@@ -3,8 +3,8 @@ package io.ssyncd.system.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DataHost;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Assumptions;
@@ -23,30 +23,30 @@ class MinFreeTest {
 
   /** Else files that were deleted would keep their space for ever. */
   @Test
-  void belowItAnOperatorStillGetsAGenerationAndTheOneBeforeGoesEverywhere() throws IOException {
-    DataHost.missing().ifPresent(Assumptions::abort);
-    try (DataCluster data = new DataCluster(dir, BtrfsDisk::new, "lb1", "lb2")) {
+  void manualSnapshotWorksBelowMinFreeAndOldGenerationIsPrunedEverywhere() throws IOException {
+    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+    try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2")) {
       data.cluster
           .members()
           .forEach(
               each -> each.reconfigure("min-free = 0 %", "min-free = 40 %, keep.seconds = 10"));
       data.begin();
-      data.awaitNothingLost();
-      data.balancers().forEach(each -> data.disk(each).sh(LEAVE_A_THIRD).ok());
-      Member leader = data.awaitServing();
-      data.cluster.awaitThat("it warns", () -> leader.warns("data-full"));
-      data.disk(leader).sh("rm www/bulk").ok();
+      data.awaitAllWritesReplicated();
+      data.balancers().forEach(each -> data.disk(each).sh(LEAVE_A_THIRD).assertSuccess());
+      DaemonMember leader = data.awaitServing();
+      data.cluster.awaitThat("it warns", () -> leader.hasWarning("data-full"));
+      data.disk(leader).sh("rm www/bulk").assertSuccess();
 
-      data.insist(leader, DataCluster.ofTheSet("data-snapshot"));
-      data.insist(data.other(leader), DataCluster.ofTheSet("data-pull"));
+      data.retryUntilSuccess(leader, DatasetTestCluster.datasetRequest("data-snapshot"));
+      data.retryUntilSuccess(data.other(leader), DatasetTestCluster.datasetRequest("data-pull"));
 
-      for (Member member : data.balancers()) {
+      for (DaemonMember member : data.balancers()) {
         data.cluster.awaitThat(
             "no generation has the file",
             () -> data.disk(member).sh("find . -name bulk").out().isEmpty());
         assertThat(data.disk(member).sh("find . -name 'www@*'").out()).contains("www@ssyncd-");
       }
-      assertThat(leader.ctl("data").exit()).isEqualTo(65);
+      assertThat(leader.runCtl("data").exit()).isEqualTo(65);
     }
   }
 }

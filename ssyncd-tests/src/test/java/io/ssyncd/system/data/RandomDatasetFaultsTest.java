@@ -7,8 +7,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.data.DatasetFaults.Kind;
 import io.ssyncd.system.data.WriteLedger.Write;
 import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DataHost;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -54,7 +54,7 @@ class RandomDatasetFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDatasetFaultsTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
   private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);
-  private static final String GENERATION_PREFIX = Disk.SET + "@ssyncd-";
+  private static final String GENERATION_PREFIX = DatasetTestDisk.SET + "@ssyncd-";
 
   private final WriteLedger ledger = new WriteLedger();
   private final List<String> history = new ArrayList<>();
@@ -70,13 +70,13 @@ class RandomDatasetFaultsTest {
    */
   private record Contents(
       Set<Write> live,
-      Map<Member, Set<Write>> copies,
-      Map<Member, List<String>> items,
+      Map<DaemonMember, Set<Write>> copies,
+      Map<DaemonMember, List<String>> items,
       Set<Write> preserved) {}
 
   @BeforeAll
   static void requireBtrfs() {
-    DataHost.missing().ifPresent(Assumptions::abort);
+    DataHost.unavailableReason().ifPresent(Assumptions::abort);
   }
 
   @BeforeEach
@@ -166,21 +166,21 @@ class RandomDatasetFaultsTest {
   }
 
   /** The leader, if both standbys hold its newest generation and have no live directory. */
-  private Optional<Member> settled() {
+  private Optional<DaemonMember> settled() {
     return testbed
         .serving()
         .filter(
             leader -> {
-              String newest = DataCluster.status(leader).path("generation").asText();
+              String newest = DatasetTestCluster.status(leader).path("generation").asText();
               return testbed.others(leader).stream().allMatch(each -> follows(each, newest));
             });
   }
 
-  private boolean follows(Member standby, String newest) {
-    JsonNode set = DataCluster.status(standby);
+  private boolean follows(DaemonMember standby, String newest) {
+    JsonNode set = DatasetTestCluster.status(standby);
     return set.path("generation").asText().equals(newest)
         && set.path("failing").isEmpty()
-        && DataCluster.copy(set, standby).path("state").asText().equals("same")
+        && DatasetTestCluster.copy(set, standby).path("state").asText().equals("same")
         && !Files.exists(testbed.live(standby));
   }
 
@@ -188,27 +188,27 @@ class RandomDatasetFaultsTest {
    * Takes a generation and waits for its copies. The second snapshot finds no change, but lets the
    * leader apply retention to the bases that the standbys no longer need.
    */
-  private Optional<String> replicate(Member leader) {
+  private Optional<String> replicate(DaemonMember leader) {
     Optional<String> taken = snapshot(leader);
     testbed.cluster().await("both standbys have " + taken, this::settled);
     return snapshot(leader).filter(again -> taken.equals(Optional.of(again)));
   }
 
-  private static Optional<String> snapshot(Member leader) {
-    return DataCluster.ask(leader, DataCluster.ofTheSet("data-snapshot"))
+  private static Optional<String> snapshot(DaemonMember leader) {
+    return DatasetTestCluster.tryRequest(leader, DatasetTestCluster.datasetRequest("data-snapshot"))
         .map(result -> result.path("generation").asText());
   }
 
   /** Returns empty if the cluster changed meanwhile, for example because of an election. */
   private Optional<Contents> readIfPruned(String generation) {
-    Member leader =
+    DaemonMember leader =
         testbed
             .cluster()
             .await("only retained generations remain", () -> settled().filter(this::allPruned));
-    JsonNode origin = DataCluster.status(leader).path("origin");
+    JsonNode origin = DatasetTestCluster.status(leader).path("origin");
     try {
       Contents contents = read(leader, generation);
-      JsonNode after = DataCluster.status(leader);
+      JsonNode after = DatasetTestCluster.status(leader);
       return Optional.of(contents)
           .filter(
               unused ->
@@ -224,22 +224,26 @@ class RandomDatasetFaultsTest {
     }
   }
 
-  private boolean allPruned(Member leader) {
-    List<String> retained = DataCluster.status(leader).path("generations").findValuesAsText("name");
+  private boolean allPruned(DaemonMember leader) {
+    List<String> retained =
+        DatasetTestCluster.status(leader).path("generations").findValuesAsText("name");
     return testbed.cluster().members().stream()
         .allMatch(member -> retained.containsAll(generationsOn(member)));
   }
 
-  private Contents read(Member leader, String generation) throws IOException {
-    Map<Member, Set<Write>> copies = new HashMap<>();
-    Map<Member, List<String>> items = new HashMap<>();
+  private Contents read(DaemonMember leader, String generation) throws IOException {
+    Map<DaemonMember, Set<Write>> copies = new HashMap<>();
+    Map<DaemonMember, List<String>> items = new HashMap<>();
     Set<Write> preserved = new HashSet<>();
-    for (Member member : testbed.cluster().members()) {
+    for (DaemonMember member : testbed.cluster().members()) {
       Path directory = testbed.copies(member);
       if (member != leader) {
         copies.put(member, WriteLedger.read(directory.resolve(GENERATION_PREFIX + generation)));
       }
-      List<String> reported = member.warns("data-aside") ? DataCluster.aside(member) : List.of();
+      List<String> reported =
+          member.hasWarning("data-aside")
+              ? DatasetTestCluster.preservedCopyNames(member)
+              : List.of();
       items.put(member, reported);
       for (String name : testbed.copyNames(member)) {
         // The earlier generations of an item are named ITEM@ssyncd-GENERATION.
@@ -251,11 +255,11 @@ class RandomDatasetFaultsTest {
     return new Contents(WriteLedger.read(testbed.live(leader)), copies, items, preserved);
   }
 
-  private void dropAll(Map<Member, List<String>> items) {
+  private void dropAll(Map<DaemonMember, List<String>> items) {
     items.forEach(
         (member, names) -> {
           for (String name : names) {
-            testbed.insist(member, ControlCall.request("data-drop").put("name", name));
+            testbed.retryUntilSuccess(member, ControlCall.request("data-drop").put("name", name));
             assertThat(testbed.copyNames(member))
                 .as("copies on %s", member.name())
                 .doesNotContain(name);
@@ -265,7 +269,7 @@ class RandomDatasetFaultsTest {
     ledger.dropped();
   }
 
-  private List<String> generationsOn(Member member) {
+  private List<String> generationsOn(DaemonMember member) {
     return testbed.copyNames(member).stream()
         .filter(name -> name.startsWith(GENERATION_PREFIX))
         .map(name -> name.substring(GENERATION_PREFIX.length()))
@@ -274,7 +278,7 @@ class RandomDatasetFaultsTest {
 
   private List<String> generationsOnDisk() {
     List<String> all = new ArrayList<>();
-    for (Member member : testbed.cluster().members()) {
+    for (DaemonMember member : testbed.cluster().members()) {
       generationsOn(member).forEach(name -> all.add(member.name() + " " + name));
     }
     return all;

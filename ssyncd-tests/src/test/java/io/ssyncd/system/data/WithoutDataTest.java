@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.ListeningSockets;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DataHost;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,16 +25,16 @@ class WithoutDataTest {
   @TempDir Path dir;
 
   @Test
-  void withoutTheSectionNothingIsLoadedAndNothingListens() throws IOException {
+  void withoutDataSectionNoDatasetClassIsLoadedAndNoDataPortIsOpen() throws IOException {
     Path classes = dir.resolve("classes");
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .members("lb1")
             .tls()
             .environment("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
-    try (Cluster cluster = spec.build()) {
-      Member member = cluster.start().awaitLeader();
-      assertThat(member.ask(ControlCall.request("reload")).exit()).isZero();
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember member = cluster.start().awaitLeader();
+      assertThat(member.sendRequest(ControlCall.request("reload")).exit()).isZero();
       assertThat(ListeningSockets.of(member.daemon().pid()))
           .containsExactly("tcp " + member.address());
       member.stop();
@@ -46,20 +46,20 @@ class WithoutDataTest {
   }
 
   @Test
-  void aWitnessDecidesAFailoverAndHasNoCopy() throws IOException {
-    DataHost.missing().ifPresent(Assumptions::abort);
-    try (DataCluster data = new DataCluster(dir, BtrfsDisk::new, "lb1", "lb2", "w")) {
+  void witnessEnablesFailoverWithoutHoldingAReplica() throws IOException {
+    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+    try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2", "w")) {
       data.begin();
-      data.awaitNothingLost();
-      Member old = data.awaitServing();
+      data.awaitAllWritesReplicated();
+      DaemonMember old = data.awaitServing();
       data.kill(old);
       data.write("index", 1000);
       old.start();
-      data.awaitNothingLost();
+      data.awaitAllWritesReplicated();
 
-      Member witness = data.cluster.member("w");
-      assertThat(DataCluster.status(old).path("copies")).hasSize(1);
-      assertThat(data.disk(witness).sh("ls -A").ok().out()).isEmpty();
+      DaemonMember witness = data.cluster.member("w");
+      assertThat(DatasetTestCluster.status(old).path("copies")).hasSize(1);
+      assertThat(data.disk(witness).sh("ls -A").assertSuccess().out()).isEmpty();
       assertThat(ListeningSockets.of(witness.daemon().pid())).noneMatch(at -> at.endsWith(":7778"));
     }
   }

@@ -5,37 +5,37 @@ import java.nio.file.Path;
 import java.util.Set;
 
 /** The set is a dataset with a child. */
-final class ZfsDisk extends Disk {
+final class ZfsDisk extends DatasetTestDisk {
   ZfsDisk(Path dir) {
     super(DataHost.zfs(dir, BYTES));
-    sh("zfs set atime=off tank").ok();
+    sh("zfs set atime=off tank").assertSuccess();
   }
 
   @Override
-  String keys() {
+  String configSettings() {
     return "zfs = tank/www, copies = tank/copies";
   }
 
   @Override
   void create() {
-    sh("zfs create -p tank/www/child").ok();
+    sh("zfs create -p tank/www/child").assertSuccess();
   }
 
   @Override
   void wipe() {
-    sh("zfs destroy -R tank/copies").ok();
+    sh("zfs destroy -R tank/copies").assertSuccess();
   }
 
   @Override
-  Set<String> copy(String generation) {
+  Set<String> generationContents(String generation) {
     return cloned(SET, "ssyncd-" + generation);
   }
 
   @Override
-  Set<String> aside(String name) {
-    sh("zfs snapshot -r tank/copies/" + name + "@look").ok();
+  Set<String> preservedCopyContents(String name) {
+    sh("zfs snapshot -r tank/copies/" + name + "@look").assertSuccess();
     Set<String> found = cloned(name, "look");
-    sh("zfs destroy -r tank/copies/" + name + "@look").ok();
+    sh("zfs destroy -r tank/copies/" + name + "@look").assertSuccess();
     return found;
   }
 
@@ -45,14 +45,14 @@ final class ZfsDisk extends Disk {
       return Set.of();
     }
     sh("zfs clone tank/copies/%s/child@%s tank/look/child".formatted(name, snapshot));
-    Set<String> found = contents(host.mount().resolve("look"));
+    Set<String> found = contents(host.mountPoint().resolve("look"));
     // It is busy until zfs-fuse has heard of the unmounting.
-    sh("until zfs destroy -r tank/look; do sleep 0.05; done").ok();
+    sh("until zfs destroy -r tank/look; do sleep 0.05; done").assertSuccess();
     return found;
   }
 
   @Override
-  String pattern(Step step) {
+  String commandPattern(Step step) {
     return switch (step) {
       case SNAPSHOT -> "snapshot *";
       case SEND -> "send */child@*";

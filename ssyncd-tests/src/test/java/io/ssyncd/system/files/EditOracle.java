@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,13 +34,13 @@ final class EditOracle {
     PRESERVED
   }
 
-  private final SetCluster sets;
-  private final List<Member> members;
+  private final FileSetTestCluster sets;
+  private final List<DaemonMember> members;
   private final long versionBefore;
   private final List<UserEdit> edits = new ArrayList<>();
 
   /** The cluster must be quiescent. */
-  EditOracle(SetCluster sets) throws IOException {
+  EditOracle(FileSetTestCluster sets) throws IOException {
     this.sets = sets;
     this.members = sets.cluster.members();
     this.versionBefore =
@@ -73,12 +73,12 @@ final class EditOracle {
   }
 
   /** The versions that were proposed during this round, as a member knows them. */
-  List<JsonNode> newVersions(Member member) throws IOException {
+  List<JsonNode> newVersions(DaemonMember member) throws IOException {
     return history(member).stream().filter(version -> number(version) > versionBefore).toList();
   }
 
   /** The members that warn that the check refuses their edits. */
-  List<Member> membersWithRefusedEdits() {
+  List<DaemonMember> membersWithRefusedEdits() {
     return sets.cluster.running().stream()
         .filter(member -> member.status().filter(EditOracle::reportsRefusedEdits).isPresent())
         .toList();
@@ -93,12 +93,13 @@ final class EditOracle {
    *
    * @param refused members that may have edits on top of the current version
    */
-  void assertConverged(List<Member> refused) throws IOException {
-    long current = number(SetCluster.status(members.get(0)).path("current"));
+  void assertConverged(List<DaemonMember> refused) throws IOException {
+    long current = number(FileSetTestCluster.status(members.get(0)).path("current"));
     assertAtRest(current, refused);
-    List<Member> clean = members.stream().filter(member -> !refused.contains(member)).toList();
+    List<DaemonMember> clean =
+        members.stream().filter(member -> !refused.contains(member)).toList();
     assertThat(clean).as("members without refused edits").isNotEmpty();
-    for (Member member : clean.subList(1, clean.size())) {
+    for (DaemonMember member : clean.subList(1, clean.size())) {
       assertThat(sets.tree(member))
           .as("the files of %s and %s", member.name(), clean.get(0).name())
           .isEqualTo(sets.tree(clean.get(0)));
@@ -108,9 +109,9 @@ final class EditOracle {
     assertAtRest(current, refused);
   }
 
-  private void assertAtRest(long current, List<Member> refused) {
-    for (Member member : members) {
-      JsonNode status = SetCluster.status(member);
+  private void assertAtRest(long current, List<DaemonMember> refused) {
+    for (DaemonMember member : members) {
+      JsonNode status = FileSetTestCluster.status(member);
       boolean atRest =
           status.path("coming").isNull()
               && number(status.path("current")) == current
@@ -127,7 +128,7 @@ final class EditOracle {
   void assertUncontestedEditsAreLive(List<String> exempt) {
     for (UserEdit edit : lastEdits()) {
       if (!isContested(edit) && !exempt.contains(edit.member())) {
-        for (Member member : members) {
+        for (DaemonMember member : members) {
           assertThat(isInPlace(member, edit))
               .as("the uncontested edit [%s] is live on %s", edit, member.name())
               .isTrue();
@@ -137,7 +138,7 @@ final class EditOracle {
   }
 
   /** Asserts that no last write is lost, and returns the outcome of each. */
-  List<Outcome> assertNoWriteIsLost(List<Member> refused) throws IOException {
+  List<Outcome> assertNoWriteIsLost(List<DaemonMember> refused) throws IOException {
     List<Outcome> outcomes = new ArrayList<>();
     for (UserEdit edit : lastEdits()) {
       if (edit.isWrite()) {
@@ -147,9 +148,9 @@ final class EditOracle {
     return outcomes;
   }
 
-  private Outcome outcomeOf(UserEdit write, List<Member> refused) throws IOException {
-    Member author = sets.cluster.member(write.member());
-    Member clean = members.stream().filter(each -> !refused.contains(each)).findFirst().get();
+  private Outcome outcomeOf(UserEdit write, List<DaemonMember> refused) throws IOException {
+    DaemonMember author = sets.cluster.member(write.member());
+    DaemonMember clean = members.stream().filter(each -> !refused.contains(each)).findFirst().get();
     if (isInPlace(clean, write)) {
       return Outcome.LIVE;
     }
@@ -161,8 +162,8 @@ final class EditOracle {
     }
     List<String> copies = copiesOf(write);
     assertThat(copies).as("copies of [%s], which is in no version", write).isNotEmpty();
-    for (Member member : members) {
-      ControlCall.Reply status = member.ask(ControlCall.request("status"));
+    for (DaemonMember member : members) {
+      ControlCall.Reply status = member.sendRequest(ControlCall.request("status"));
       assertThat(warnings(status.result(), "files-displaced"))
           .as("files-displaced on %s, for [%s]", member.name(), write)
           .containsAnyOf(copies.toArray(String[]::new));
@@ -171,14 +172,14 @@ final class EditOracle {
     return Outcome.PRESERVED;
   }
 
-  private boolean isInPlace(Member member, UserEdit edit) {
+  private boolean isInPlace(DaemonMember member, UserEdit edit) {
     return edit.isWrite()
         ? sets.text(member, edit.path()).equals(edit.content() + "\n")
         : !Files.exists(sets.files(member).resolve(edit.path()));
   }
 
   /** The member lacks the content, so a version that has it shows it as a removed line. */
-  private boolean wasInProvenVersion(Member member, UserEdit write) throws IOException {
+  private boolean wasInProvenVersion(DaemonMember member, UserEdit write) throws IOException {
     for (JsonNode version : newVersions(member)) {
       if (version.path("state").asText().equals("proven")) {
         for (JsonNode file : diff(member, number(version))) {
@@ -195,9 +196,9 @@ final class EditOracle {
   /** The paths of byte-equal copies on any member, as the daemons see them. */
   private List<String> copiesOf(UserEdit write) throws IOException {
     List<String> copies = new ArrayList<>();
-    for (Member member : members) {
+    for (DaemonMember member : members) {
       Path aside = sets.files(member).resolve(".ssyncd/aside");
-      for (Path copy : Files.exists(aside) ? Kept.files(aside) : List.<Path>of()) {
+      for (Path copy : Files.exists(aside) ? DirectoryFileListing.files(aside) : List.<Path>of()) {
         if (Files.readString(copy).equals(write.content() + "\n")) {
           copies.add(sets.path().resolve(sets.files(member).relativize(copy)).toString());
         }
@@ -208,8 +209,8 @@ final class EditOracle {
 
   /** Asserts that {@code status} exits with 0 on every member. */
   void assertHealthy() throws IOException {
-    for (Member member : members) {
-      ControlCall.Reply status = member.ask(ControlCall.request("status"));
+    for (DaemonMember member : members) {
+      ControlCall.Reply status = member.sendRequest(ControlCall.request("status"));
       assertThat(status.exit())
           .as("exit code of status on %s, with %s", member.name(), status.result().get("warnings"))
           .isZero();
@@ -227,22 +228,22 @@ final class EditOracle {
     return text.toString();
   }
 
-  private static List<JsonNode> history(Member member) throws IOException {
+  private static List<JsonNode> history(DaemonMember member) throws IOException {
     JsonNode versions = ask(member, request("files-history")).path("versions");
     return StreamSupport.stream(versions.spliterator(), false).toList();
   }
 
-  private static JsonNode diff(Member member, long version) throws IOException {
+  private static JsonNode diff(DaemonMember member, long version) throws IOException {
     ObjectNode request = request("files-diff").put("of", Long.toString(version));
     return ask(member, request.put("reveal", true)).required("files");
   }
 
   static ObjectNode request(String verb) {
-    return ControlCall.request(verb).put("set", SetCluster.SET);
+    return ControlCall.request(verb).put("set", FileSetTestCluster.SET);
   }
 
-  private static JsonNode ask(Member member, ObjectNode request) throws IOException {
-    ControlCall.Reply reply = member.ask(request);
+  private static JsonNode ask(DaemonMember member, ObjectNode request) throws IOException {
+    ControlCall.Reply reply = member.sendRequest(request);
     assertThat(reply.error()).as("the error of %s on %s", request, member.name()).isNull();
     return reply.result();
   }

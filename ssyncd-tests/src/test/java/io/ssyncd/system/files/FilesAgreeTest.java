@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -29,11 +29,11 @@ class FilesAgreeTest {
   private static final int REFUSED = 65;
 
   @TempDir static Path dir;
-  private static SetCluster sets;
-  private static List<Member> members;
+  private static FileSetTestCluster sets;
+  private static List<DaemonMember> members;
 
   /** The one that traffic comes to. */
-  private static Member holder;
+  private static DaemonMember vipHolder;
 
   /** What is live when a test begins, and what it writes then. */
   private String first;
@@ -42,12 +42,12 @@ class FilesAgreeTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    sets = SetCluster.start(dir);
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
-    holder = members.get(2);
-    sets.address(holder);
-    sets.cluster.awaitThat("it leads where traffic is", () -> sets.awaitLeader() == holder);
+    vipHolder = members.get(2);
+    sets.assignVip(vipHolder);
+    sets.cluster.awaitThat("it leads where traffic is", () -> sets.awaitLeader() == vipHolder);
   }
 
   @BeforeEach
@@ -55,7 +55,7 @@ class FilesAgreeTest {
     first = "before " + test.getDisplayName();
     second = "after " + test.getDisplayName();
     sets.edit(members.get(0), "main", first);
-    sets.write(members.get(0)).ok();
+    sets.write(members.get(0)).assertSuccess();
     sets.awaitEverywhere("main", first);
   }
 
@@ -67,7 +67,7 @@ class FilesAgreeTest {
   }
 
   /** Another directory with the next text. */
-  private String another() throws IOException {
+  private String createSourceDirectory() throws IOException {
     Path from = Files.createDirectories(dir.resolve("from"));
     Files.writeString(from.resolve("main"), second);
     return from.toString();
@@ -75,10 +75,10 @@ class FilesAgreeTest {
 
   /** Also the author's, who has not edited them. */
   @Test
-  void whatOneMemberRefusesChangesNoFileAnywhere() throws Exception {
+  void versionRejectedByOneMemberChangesNoFileOnAnyMember() throws Exception {
     sets.gate(members.get(2)).set("refuses");
 
-    Command.Result refused = sets.write(members.get(0), "--from", another());
+    ExternalCommand.Result refused = sets.write(members.get(0), "--from", createSourceDirectory());
 
     assertThat(refused.exit()).isEqualTo(REFUSED);
     assertThat(refused.out()).contains("lb3", "this host does not want it");
@@ -86,15 +86,15 @@ class FilesAgreeTest {
     assertThat(sets.reloads()).noneMatch(line -> line.endsWith(second));
 
     sets.gate(members.get(2)).unset("refuses");
-    sets.write(members.get(0), "--from", another()).ok();
+    sets.write(members.get(0), "--from", createSourceDirectory()).assertSuccess();
     sets.awaitEverywhere("main", second);
   }
 
   @Test
-  void aDryRunHasAllCheckItAndChangesNothing() throws Exception {
-    String from = another();
-    Command.Result dry = sets.write(members.get(0), "--dry-run", "--from", from);
-    assertThat(dry.ok().out()).contains("\"result\":\"dry-run\"");
+  void dryRunRunsTheCheckOnAllMembersAndChangesNoFile() throws Exception {
+    String from = createSourceDirectory();
+    ExternalCommand.Result dry = sets.write(members.get(0), "--dry-run", "--from", from);
+    assertThat(dry.assertSuccess().out()).contains("\"result\":\"dry-run\"");
     sets.gate(members.get(1)).set("refuses");
     assertThat(sets.write(members.get(0), "--dry-run", "--from", from).exit()).isEqualTo(REFUSED);
     sets.gate(members.get(1)).unset("refuses");
@@ -102,16 +102,16 @@ class FilesAgreeTest {
   }
 
   @Test
-  void whoCarriesTrafficReloadsLast() throws Exception {
+  void vipHolderReloadsLast() throws Exception {
     sets.edit(members.get(0), "main", second);
     sets.awaitEverywhere("main", second);
 
-    sets.cluster.awaitThat("all have reloaded", () -> reloaded(second).size() == 3);
-    assertThat(reloaded(second)).last().isEqualTo(holder.name());
+    sets.cluster.awaitThat("all have reloaded", () -> membersThatReloaded(second).size() == 3);
+    assertThat(membersThatReloaded(second)).last().isEqualTo(vipHolder.name());
   }
 
   /** Who has read a text, in the order in which they did. */
-  private List<String> reloaded(String text) {
+  private List<String> membersThatReloaded(String text) {
     try {
       return sets.reloads().stream()
           .filter(line -> line.endsWith(" " + text))
@@ -124,38 +124,39 @@ class FilesAgreeTest {
 
   /** The first that reloads succeeds, the second fails, and the one with the address is spared. */
   @Test
-  void whenAReloadFailsAllGoBackAndTrafficNeverNotices() throws Exception {
-    Member one = members.get(0);
-    Member other = members.get(1);
+  void failedReloadRollsBackAllMembersBeforeTheVipHolderReloads() throws Exception {
+    DaemonMember one = members.get(0);
+    DaemonMember other = members.get(1);
     sets.gate(one).set("hold-reloads");
     sets.gate(other).set("hold-reloads");
-    CompletableFuture<Command.Result> written =
+    CompletableFuture<ExternalCommand.Result> written =
         CompletableFuture.supplyAsync(
             () -> {
               try {
-                return sets.write(one, "--from", another());
+                return sets.write(one, "--from", createSourceDirectory());
               } catch (Exception e) {
                 throw new IllegalStateException(e);
               }
             });
     sets.cluster.awaitThat(
-        "one reloads", () -> sets.gate(one).does("reloads") || sets.gate(other).does("reloads"));
-    sets.gate(sets.gate(one).does("reloads") ? other : one).set("fails");
-    sets.gate(one).open();
-    sets.gate(other).open();
+        "one reloads",
+        () -> sets.gate(one).isRunning("reloads") || sets.gate(other).isRunning("reloads"));
+    sets.gate(sets.gate(one).isRunning("reloads") ? other : one).set("fails");
+    sets.gate(one).releaseBlockedCommands();
+    sets.gate(other).releaseBlockedCommands();
 
     assertThat(written.join().exit()).isEqualTo(REFUSED);
     assertThat(written.join().out()).contains("\"back\"", "the service does not come up");
     sets.gate(one).unset("fails");
     sets.gate(other).unset("fails");
     sets.awaitEverywhere("main", first);
-    assertThat(reloaded(second)).hasSize(1).doesNotContain(holder.name());
-    String again = reloaded(second).get(0);
+    assertThat(membersThatReloaded(second)).hasSize(1).doesNotContain(vipHolder.name());
+    String again = membersThatReloaded(second).get(0);
     sets.cluster.awaitThat(
-        "who had reloaded does so again", () -> lastOf(again).equals(again + " " + first));
+        "who had reloaded does so again", () -> lastReloadOf(again).equals(again + " " + first));
   }
 
-  private String lastOf(String member) {
+  private String lastReloadOf(String member) {
     try {
       return sets.reloads().stream()
           .filter(line -> line.startsWith(member + " "))
@@ -167,60 +168,64 @@ class FilesAgreeTest {
 
   /** Both are kept: the second one's edit on its host, and it is told where. */
   @Test
-  void ofTwoAuthorsAtOnceOneWinsAndTheOthersEditIsKept() throws Exception {
+  void concurrentEditsOfOneFileKeepTheLosingEditAsConflictCopy() throws Exception {
     sets.gate(members.get(0)).set("hold-checks");
     sets.gate(members.get(1)).set("hold-checks");
     sets.edit(members.get(0), "main", "of lb1");
     sets.edit(members.get(1), "main", "of lb2");
     sets.cluster.awaitThat(
         "both are about to publish",
-        () -> sets.gate(members.get(0)).does("checks") && sets.gate(members.get(1)).does("checks"));
-    sets.gate(members.get(0)).open();
-    sets.gate(members.get(1)).open();
+        () ->
+            sets.gate(members.get(0)).isRunning("checks")
+                && sets.gate(members.get(1)).isRunning("checks"));
+    sets.gate(members.get(0)).releaseBlockedCommands();
+    sets.gate(members.get(1)).releaseBlockedCommands();
 
     sets.cluster.awaitThat(
         "all have the same", () -> members.stream().map(sets::tree).distinct().count() == 1);
 
     String won = sets.text(members.get(0), "main");
     assertThat(won).isIn("of lb1", "of lb2");
-    Member loser = members.get(won.equals("of lb1") ? 1 : 0);
+    DaemonMember loser = members.get(won.equals("of lb1") ? 1 : 0);
     sets.awaitEverywhere("main", won);
-    assertThat(members).filteredOn(member -> member.warns("files-aside")).containsExactly(loser);
-    assertThat(sets.aside(loser)).containsExactly("of " + loser.name());
+    assertThat(members)
+        .filteredOn(member -> member.hasWarning("files-aside"))
+        .containsExactly(loser);
+    assertThat(sets.conflictCopyTexts(loser)).containsExactly("of " + loser.name());
 
     sets.cluster.awaitThat(
         "all report it",
-        () -> members.stream().allMatch(member -> member.warns("files-displaced")));
-    Command.Result status = holder.ctl("status");
+        () -> members.stream().allMatch(member -> member.hasWarning("files-displaced")));
+    ExternalCommand.Result status = vipHolder.runCtl("status");
     assertThat(status.exit()).isEqualTo(1);
     assertThat(status.out().replaceAll("\\s+", " "))
         .contains("on " + loser.name() + ", the edit of main ", "/.ssyncd/aside/");
-    assertThat(holder.ctl("files", "dismiss", SetCluster.SET).ok().out())
+    assertThat(vipHolder.runCtl("files", "dismiss", FileSetTestCluster.SET).assertSuccess().out())
         .contains(loser.name() + ": 1 copy dismissed");
     sets.cluster.awaitThat(
         "none reports it",
-        () -> members.stream().noneMatch(member -> member.warns("files-displaced")));
+        () -> members.stream().noneMatch(member -> member.hasWarning("files-displaced")));
   }
 
   @Test
   void editsOfDifferentFilesOnTwoMembersBothGoLive() throws Exception {
-    List<Member> authors = members.subList(0, 2);
-    for (Member author : authors) {
+    List<DaemonMember> authors = members.subList(0, 2);
+    for (DaemonMember author : authors) {
       sets.gate(author).set("hold-checks");
       sets.edit(author, author.name() + ".pem", second);
     }
     sets.cluster.awaitThat(
         "both are about to publish",
-        () -> authors.stream().allMatch(author -> sets.gate(author).does("checks")));
-    authors.forEach(author -> sets.gate(author).open());
+        () -> authors.stream().allMatch(author -> sets.gate(author).isRunning("checks")));
+    authors.forEach(author -> sets.gate(author).releaseBlockedCommands());
 
-    for (Member author : authors) {
+    for (DaemonMember author : authors) {
       sets.awaitEverywhere(author.name() + ".pem", second);
     }
-    assertThat(members).noneMatch(member -> member.warns("files-displaced"));
+    assertThat(members).noneMatch(member -> member.hasWarning("files-displaced"));
 
     // The other tests replace the set with a directory that has only "main".
-    for (Member author : authors) {
+    for (DaemonMember author : authors) {
       Files.delete(sets.files(author).resolve(author.name() + ".pem"));
       sets.awaitEverywhere(author.name() + ".pem", "");
     }
@@ -228,20 +233,21 @@ class FilesAgreeTest {
 
   /** The second step reaches one member while the first is still on its way there. */
   @Test
-  void aPlaybookOnAllMembersLosesNoStep() throws Exception {
-    Member author = members.get(0);
-    Member ahead = members.get(1);
+  void successiveEditsAppliedOnSeveralMembersCauseNoConflict() throws Exception {
+    DaemonMember author = members.get(0);
+    DaemonMember ahead = members.get(1);
     sets.gate(ahead).set("hold-checks");
     sets.edit(ahead, "main", "step 1");
-    sets.cluster.awaitThat("it has seen the step", () -> sets.gate(ahead).does("checks"));
+    sets.cluster.awaitThat("it has seen the step", () -> sets.gate(ahead).isRunning("checks"));
     sets.edit(author, "main", "step 1");
     sets.edit(members.get(2), "main", "step 1");
     sets.cluster.awaitThat(
-        "the step is on its way", () -> SetCluster.status(author).path("coming").isObject());
+        "the step is on its way",
+        () -> FileSetTestCluster.status(author).path("coming").isObject());
     sets.edit(ahead, "main", "step 2");
-    sets.gate(ahead).open();
+    sets.gate(ahead).releaseBlockedCommands();
 
     sets.awaitEverywhere("main", "step 2");
-    assertThat(members).noneMatch(member -> member.warns("files-displaced"));
+    assertThat(members).noneMatch(member -> member.hasWarning("files-displaced"));
   }
 }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,8 +35,8 @@ class FilesFaultTest {
   private static final int MANY = 500;
 
   @TempDir static Path dir;
-  private static SetCluster sets;
-  private static List<Member> members;
+  private static FileSetTestCluster sets;
+  private static List<DaemonMember> members;
 
   /** What is live when a test begins, and what it writes then. */
   private String first;
@@ -45,8 +45,8 @@ class FilesFaultTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    sets = SetCluster.start(dir);
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
   }
 
@@ -55,17 +55,17 @@ class FilesFaultTest {
     first = "before " + test.getDisplayName();
     second = "after " + test.getDisplayName();
     sets.awaitLeader();
-    empty(sets.files(members.get(0)), ".ssyncd");
+    deleteAllExcept(sets.files(members.get(0)), ".ssyncd");
     sets.edit(members.get(0), "main", first);
     sets.edit(members.get(0), "kept", "as it was");
-    sets.write(members.get(0), "--force").ok();
+    sets.write(members.get(0), "--force").assertSuccess();
     sets.awaitEverywhere("main", first);
   }
 
   /** One that failed leaves nothing held for the next. */
   @AfterEach
-  void open() {
-    members.forEach(member -> sets.gate(member).open());
+  void releaseBlockedCommands() {
+    members.forEach(member -> sets.gate(member).releaseBlockedCommands());
   }
 
   @AfterAll
@@ -85,18 +85,18 @@ class FilesFaultTest {
     "other, checks",
     "other, reloads"
   })
-  void aMemberIsKilledInTheMiddleOfAVersion(String who, String step) throws Exception {
-    Member author = member("author");
-    Member victim = member(who);
+  void convergesAfterMemberIsKilledDuringCheckOrReload(String who, String step) throws Exception {
+    DaemonMember author = member("author");
+    DaemonMember victim = member(who);
     sets.gate(victim).set("hold-" + step);
     sets.edit(author, "main", second);
-    sets.cluster.awaitThat(victim.name() + " " + step, () -> sets.gate(victim).does(step));
+    sets.cluster.awaitThat(victim.name() + " " + step, () -> sets.gate(victim).isRunning(step));
     if (step.equals("reloads")) {
-      assertThat(SetCluster.status(victim).path("equal").asBoolean(true)).isFalse();
+      assertThat(FileSetTestCluster.status(victim).path("equal").asBoolean(true)).isFalse();
     }
 
     victim.kill();
-    sets.gate(victim).open();
+    sets.gate(victim).releaseBlockedCommands();
     sets.gate(victim).unset(step);
     // What it left behind is what it started again with: two go on meanwhile, or wait for it.
     victim.start();
@@ -105,21 +105,22 @@ class FilesFaultTest {
     assertThat(tree).containsOnlyKeys("main", "kept");
   }
 
-  private static Member member(String role) {
+  private static DaemonMember member(String role) {
     return switch (role) {
       case "leader" -> sets.awaitLeader();
-      case "author" -> sets.others().get(0);
-      default -> sets.others().get(1);
+      case "author" -> sets.followers().get(0);
+      default -> sets.followers().get(1);
     };
   }
 
   /** The author is killed while another member fetches from it. */
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
-  void aMemberIsKilledWhileContentsTravel(String who) throws Exception {
-    Member author = member("author");
-    Member victim = member(who);
-    Path blobs = (victim == author ? member("other") : victim).data().resolve("files/blobs");
+  void convergesAfterMemberIsKilledDuringFileTransfer(String who) throws Exception {
+    DaemonMember author = member("author");
+    DaemonMember victim = member(who);
+    Path blobs =
+        (victim == author ? member("other") : victim).dataDirectory().resolve("files/blobs");
     Path many = Files.createDirectory(dir.resolve("many-of-" + who));
     for (int i = 0; i < MANY; i++) {
       int bytes = i % 2 == 0 ? 40_000 : 70_000; // into a pack, and into a file of its own
@@ -139,11 +140,11 @@ class FilesFaultTest {
   /** It is held where it notes the version as live: nobody reads the pipe that it finds there. */
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
-  void aMemberIsKilledWhileItSwitches(String who) throws Exception {
-    Member author = member("author");
-    Member victim = member(who);
+  void convergesAfterMemberIsKilledWhileInstallingAVersion(String who) throws Exception {
+    DaemonMember author = member("author");
+    DaemonMember victim = member(who);
     Path pipe = sets.files(victim).resolve(".ssyncd/live.new");
-    Command.run(List.of("mkfifo", pipe.toString())).ok();
+    ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(
         "it is live",
@@ -156,7 +157,7 @@ class FilesFaultTest {
     victim.start();
 
     assertThat(sets.awaitEverywhere("main", second)).containsOnlyKeys("main", "kept");
-    assertThat(sets.aside(victim)).doesNotContain(first, second);
+    assertThat(sets.conflictCopyTexts(victim)).doesNotContain(first, second);
   }
 
   private static Set<String> names(Path directory) {
@@ -168,19 +169,20 @@ class FilesFaultTest {
   }
 
   @Test
-  void allAreKilledAtOnceWhileAVersionGoesLive() throws Exception {
-    Member author = sets.others().get(0);
+  void convergesAfterAllMembersAreKilledDuringReload() throws Exception {
+    DaemonMember author = sets.followers().get(0);
     members.forEach(member -> hold(member, "hold-reloads"));
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(
-        "somebody reloads", () -> members.stream().anyMatch(m -> sets.gate(m).does("reloads")));
+        "somebody reloads",
+        () -> members.stream().anyMatch(m -> sets.gate(m).isRunning("reloads")));
     sets.cluster.killAll();
-    members.forEach(member -> sets.gate(member).open());
+    members.forEach(member -> sets.gate(member).releaseBlockedCommands());
     sets.cluster.start();
     sets.awaitEverywhere("main", second);
   }
 
-  private void hold(Member member, String what) {
+  private void hold(DaemonMember member, String what) {
     try {
       sets.gate(member).set(what);
     } catch (IOException e) {
@@ -190,31 +192,31 @@ class FilesFaultTest {
 
   /** As when its disk is not mounted at boot: the directory is there, and nothing in it. */
   @Test
-  void anEmptyDirectoryEmptiesNobody() throws Exception {
-    Member odd = members.get(1);
+  void emptiedDirectoryIsPublishedOnlyWithForce() throws Exception {
+    DaemonMember odd = members.get(1);
     odd.kill();
-    empty(sets.files(odd), "");
+    deleteAllExcept(sets.files(odd), "");
     odd.start();
     SortedMap<String, String> tree = sets.awaitEverywhere("main", first);
     assertThat(tree).containsOnlyKeys("main", "kept");
 
     // While it runs that is an edit which lacks more than half: nobody takes it unasked.
-    empty(sets.files(odd), ".ssyncd");
-    sets.cluster.awaitThat("it says so", () -> odd.warns("files-shrunk"));
+    deleteAllExcept(sets.files(odd), ".ssyncd");
+    sets.cluster.awaitThat("it says so", () -> odd.hasWarning("files-shrunk"));
     assertThat(members.get(0)).matches(other -> sets.tree(other).equals(tree));
-    Command.Result refused = sets.write(odd);
+    ExternalCommand.Result refused = sets.write(odd);
     assertThat(refused.exit()).isEqualTo(65);
-    sets.write(odd, "--force").ok();
+    sets.write(odd, "--force").assertSuccess();
     sets.cluster.awaitThat(
         "all are empty, as somebody wanted", () -> members.stream().allMatch(this::isEmpty));
   }
 
-  private boolean isEmpty(Member member) {
+  private boolean isEmpty(DaemonMember member) {
     return sets.tree(member).isEmpty();
   }
 
   /** Deletes all that is in a directory, but for one name. */
-  private static void empty(Path directory, String but) throws IOException {
+  private static void deleteAllExcept(Path directory, String but) throws IOException {
     try (Stream<Path> all = Files.walk(directory)) {
       for (Path one : all.sorted(Comparator.reverseOrder()).toList()) {
         if (!one.equals(directory) && (but.isEmpty() || !one.startsWith(directory.resolve(but)))) {
@@ -225,11 +227,11 @@ class FilesFaultTest {
   }
 
   @Test
-  void aReplacedHostFillsItself() throws Exception {
-    Member replaced = members.get(2);
+  void wipedMemberFetchesTheCurrentVersion() throws Exception {
+    DaemonMember replaced = members.get(2);
     replaced.kill();
-    replaced.wipe();
-    empty(sets.files(replaced), "");
+    replaced.deleteDataDirectory();
+    deleteAllExcept(sets.files(replaced), "");
     sets.edit(members.get(0), "main", "while it was away");
     replaced.start();
     assertThat(sets.awaitEverywhere("main", "while it was away")).containsKey("kept");
@@ -239,11 +241,11 @@ class FilesFaultTest {
    * Its own edits were made without the others: they are kept, and the cluster's version counts.
    */
   @Test
-  void aMemberThatWasCutOffComesBackToWhatTheOthersHave() throws Exception {
-    Member away = sets.others().get(0);
-    sets.connected(away, false);
+  void reconnectedMemberAdoptsClusterVersionAndKeepsConflictCopy() throws Exception {
+    DaemonMember away = sets.followers().get(0);
+    sets.setConnected(away, false);
     sets.edit(away, "main", "alone");
-    Member author = sets.others().get(1);
+    DaemonMember author = sets.followers().get(1);
     sets.edit(author, "main", "together");
     sets.cluster.awaitThat(
         "the two go on",
@@ -253,21 +255,23 @@ class FilesFaultTest {
                 .allMatch(member -> sets.text(member, "main").equals("together")));
     assertThat(sets.text(away, "main")).isEqualTo("alone");
 
-    sets.connected(away, true);
+    sets.setConnected(away, true);
 
     sets.awaitEverywhere("main", "together");
-    assertThat(away.warns("files-aside")).isTrue();
-    assertThat(sets.aside(away)).contains("alone");
+    assertThat(away.hasWarning("files-aside")).isTrue();
+    assertThat(sets.conflictCopyTexts(away)).contains("alone");
   }
 
   @Test
-  void withoutAMajorityNothingGoesLiveAndWhatAHostHoldsCanBeWritten() throws Exception {
-    Member left = sets.awaitLeader(); // whose log takes the edit, and may commit it afterwards
-    sets.others().forEach(Member::kill);
+  void withoutQuorumPublishingFailsButLastKnownVersionCanBeRestored() throws Exception {
+    DaemonMember left =
+        sets.awaitLeader(); // whose log takes the edit, and may commit it afterwards
+    sets.followers().forEach(DaemonMember::kill);
     sets.edit(left, "main", "broken by hand");
     assertThat(sets.write(left).exit()).isEqualTo(75);
 
-    left.ctl("files", "restore", SetCluster.SET, "--last-known", "--yes").ok();
+    left.runCtl("files", "restore", FileSetTestCluster.SET, "--last-known", "--yes")
+        .assertSuccess();
 
     assertThat(sets.text(left, "main")).isEqualTo(first);
     sets.cluster.start();

@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.JsonSchema;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Command;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,18 +25,18 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesOperatorTest {
-  private static final String SET = SetCluster.SET;
+  private static final String SET = FileSetTestCluster.SET;
   private static final int DIFFER = 65;
 
   @TempDir Path dir;
-  private SetCluster sets;
-  private Member one;
-  private Member other;
+  private FileSetTestCluster sets;
+  private DaemonMember one;
+  private DaemonMember other;
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    sets = SetCluster.start(dir, "collect = by-hand");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    sets = FileSetTestCluster.start(dir, "collect = by-hand");
     one = sets.cluster.members().get(0);
     other = sets.cluster.members().get(1);
   }
@@ -49,76 +49,77 @@ class FilesOperatorTest {
   }
 
   /** Runs a verb and holds its document against the manual. */
-  private static JsonNode checked(Member on, int exit, String verb, String... words) {
+  private static JsonNode runAndCheckSchema(
+      DaemonMember on, int exit, String verb, String... words) {
     List<String> all = new ArrayList<>(List.of("-o", "json", "files", verb));
     all.addAll(List.of(words));
-    Command.Result answer = on.ctl(all.toArray(String[]::new));
+    ExternalCommand.Result answer = on.runCtl(all.toArray(String[]::new));
     assertThat(answer.exit()).as("%s", answer).isEqualTo(exit);
-    JsonNode document = SetCluster.json(answer);
+    JsonNode document = FileSetTestCluster.json(answer);
     JsonSchema.of("files " + verb).check(document);
     return document;
   }
 
   @Test
-  void everyDocumentIsAsTheManualSaysAndTheWayBackIsThere() throws Exception {
-    checked(one, DIFFER, "status");
+  void jsonOutputMatchesDocumentedSchemaAndRestoreRollsBack() throws Exception {
+    runAndCheckSchema(one, DIFFER, "status");
     sets.edit(one, "main", "one\n");
     Files.writeString(sets.files(one).resolve("gone"), "x");
-    checked(one, 0, "write", SET, "--note", "the first");
+    runAndCheckSchema(one, 0, "write", SET, "--note", "the first");
     sets.awaitEverywhere("main", "one\n");
-    checked(one, 0, "status", "--verify", SET);
-    checked(one, 0, "diff", SET);
+    runAndCheckSchema(one, 0, "status", "--verify", SET);
+    runAndCheckSchema(one, 0, "diff", SET);
 
     sets.edit(one, "main", "two\n");
     Files.delete(sets.files(one).resolve("gone"));
-    JsonNode diff = checked(one, DIFFER, "diff", SET);
+    JsonNode diff = runAndCheckSchema(one, DIFFER, "diff", SET);
     assertThat(diff.path("files").findValuesAsText("change")).containsExactly("removed", "changed");
-    checked(one, DIFFER, "diff", SET, other.name());
-    checked(one, 0, "write", SET, "--dry-run");
+    runAndCheckSchema(one, DIFFER, "diff", SET, other.name());
+    runAndCheckSchema(one, 0, "write", SET, "--dry-run");
     assertThat(sets.text(other, "main")).as("nobody said write").isEqualTo("one\n");
-    checked(one, 0, "write", SET, "--note", "the second");
+    runAndCheckSchema(one, 0, "write", SET, "--note", "the second");
     sets.awaitEverywhere("main", "two\n");
 
-    JsonNode history = checked(other, 0, "history", SET);
+    JsonNode history = runAndCheckSchema(other, 0, "history", SET);
     assertThat(history.path("versions").findValuesAsText("note"))
         .containsSubsequence("the second", "the first");
-    checked(other, 0, "history", SET, "gone");
-    checked(other, 1, "history", SET, "never");
-    checked(other, 0, "restore", SET, "--yes");
+    runAndCheckSchema(other, 0, "history", SET, "gone");
+    runAndCheckSchema(other, 1, "history", SET, "never");
+    runAndCheckSchema(other, 0, "restore", SET, "--yes");
     assertThat(sets.awaitEverywhere("main", "one\n")).containsKey("gone");
-    JsonSchema.of("status").check(SetCluster.json(one.ctl("-o", "json", "status")));
+    JsonSchema.of("status").check(FileSetTestCluster.json(one.runCtl("-o", "json", "status")));
   }
 
   /** With its size and its time as they were, so that only reading it again tells. */
   @Test
-  void equalIsWhatWasReadAgain() throws Exception {
+  void verifyDetectsChangedContentWithUnchangedSizeAndTimestamp() throws Exception {
     sets.edit(one, "main", "good");
-    sets.write(one).ok();
+    sets.write(one).assertSuccess();
     sets.awaitEverywhere("main", "good");
     Path file = sets.files(other).resolve("main");
     FileTime time = Files.getLastModifiedTime(file);
     Files.writeString(file, "evil");
     Files.setLastModifiedTime(file, time);
 
-    JsonNode status = checked(one, DIFFER, "status", "--verify", SET);
+    JsonNode status = runAndCheckSchema(one, DIFFER, "status", "--verify", SET);
 
     for (JsonNode member : status.path("sets").path(0).path("members")) {
       assertThat(member.path("equal").asBoolean())
           .isEqualTo(!member.path("name").asText().equals(other.name()));
     }
-    assertThat(one.ctl("files", "status").out()).contains("NOT EQUAL", other.name());
-    assertThat(one.ctl("status").out())
+    assertThat(one.runCtl("files", "status").out()).contains("NOT EQUAL", other.name());
+    assertThat(one.runCtl("status").out())
         .contains("Files    NOT EQUAL: web differs on " + other.name());
   }
 
   @Test
-  void aChangeOfTheConfigurationIsTakenWithoutARestart() throws Exception {
+  void reloadAppliesFileSetSettingsWithoutRestart() throws Exception {
     sets.edit(one, "main", "first");
-    sets.write(one).ok();
+    sets.write(one).assertSuccess();
     sets.awaitEverywhere("main", "first");
-    for (Member each : sets.cluster.members()) {
+    for (DaemonMember each : sets.cluster.members()) {
       each.reconfigure("collect = by-hand", "collect = auto");
-      assertThat(each.ctl("reload").ok().out()).doesNotContain("restart");
+      assertThat(each.runCtl("reload").assertSuccess().out()).doesNotContain("restart");
     }
     sets.edit(other, "main", "by itself");
     sets.awaitEverywhere("main", "by itself");

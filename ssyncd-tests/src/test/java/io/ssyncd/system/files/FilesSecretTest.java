@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -27,59 +27,62 @@ class FilesSecretTest {
 
   @TempDir Path dir;
 
-  private static boolean has(Path file) throws Exception {
+  private static boolean containsSecret(Path file) throws Exception {
     return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).contains(SECRET);
   }
 
   @Test
   void aWitnessNeedsNoRestartWhenAFileSetChanges() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    try (SetCluster sets = SetCluster.of(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
-      Member witness = sets.cluster.member("w1");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    try (FileSetTestCluster sets =
+        FileSetTestCluster.of(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
+      DaemonMember witness = sets.cluster.member("w1");
       witness.reconfigure("only = [a]", "only = [b]");
-      JsonNode result = SetCluster.json(witness.ctl("-o", "json", "reload").ok());
+      JsonNode result =
+          FileSetTestCluster.json(witness.runCtl("-o", "json", "reload").assertSuccess());
       assertThat(result.path("taken"))
           .extracting(JsonNode::asText)
-          .containsExactly("files.sets." + SetCluster.SET + ".only");
+          .containsExactly("files.sets." + FileSetTestCluster.SET + ".only");
       assertThat(result.path("restart")).isEmpty();
     }
   }
 
   /** The log, its snapshots and what the witness has are read by more people than the keys are. */
   @Test
-  void aPrivateKeyIsInNoLogNorOnAWitness() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+  void privateKeyNeverAppearsInLogsOrOnAWitness() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     // What is in a directory that its owner alone may enter is private with all in it.
     Path unused = Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
-    try (SetCluster sets = SetCluster.of(dir, List.of("lb1", "lb2", "w1"))) {
-      Member one = sets.cluster.member("lb1");
-      Member other = sets.cluster.member("lb2");
-      Member witness = sets.cluster.member("w1");
+    try (FileSetTestCluster sets = FileSetTestCluster.of(dir, List.of("lb1", "lb2", "w1"))) {
+      DaemonMember one = sets.cluster.member("lb1");
+      DaemonMember other = sets.cluster.member("lb2");
+      DaemonMember witness = sets.cluster.member("w1");
       Path key = Files.writeString(sets.files(one).resolve("shop.key"), SECRET);
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
       sets.edit(one, "main", "first");
-      String first = SetCluster.json(sets.write(one).ok()).path("number").asText();
+      String first =
+          FileSetTestCluster.json(sets.write(one).assertSuccess()).path("number").asText();
       sets.awaitEverywhere("main", "first");
       assertThat(sets.text(other, "shop.key")).isEqualTo(SECRET);
       Files.writeString(key, SECRET + ", renewed");
       sets.edit(one, "main", "second");
       sets.awaitEverywhere("main", "second");
 
-      for (Path file : Kept.files(witness.data(), witness.directory())) {
-        assertThat(has(file)).as("%s", file).isFalse();
+      for (Path file : DirectoryFileListing.files(witness.dataDirectory(), witness.directory())) {
+        assertThat(containsSecret(file)).as("%s", file).isFalse();
       }
       assertThat(sets.tree(witness)).isEmpty();
       int found = 0;
-      for (Member holder : List.of(one, other)) {
-        for (Path file : Kept.files(holder.data())) {
-          if (has(file)) {
+      for (DaemonMember holder : List.of(one, other)) {
+        for (Path file : DirectoryFileListing.files(holder.dataDirectory())) {
+          if (containsSecret(file)) {
             found++;
             assertThat(file.toString()).contains("/files/");
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                 .isEqualTo("rw-------");
           }
         }
-        assertThat(holder.ctl("files", "diff", SetCluster.SET, first).out())
+        assertThat(holder.runCtl("files", "diff", FileSetTestCluster.SET, first).out())
             .contains("shop.key: changed", "private", "+second")
             .doesNotContain(SECRET);
         assertThat(holder.output()).doesNotContain(SECRET);
@@ -91,11 +94,11 @@ class FilesSecretTest {
   /** 100 MB in pieces that leave room for heartbeats: nobody is elected meanwhile. */
   @Test
   @Tag("share-8")
-  void aNewMemberIsFilledWithoutAChangeOfLeader() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    try (SetCluster sets = SetCluster.start(dir)) {
-      Member late = sets.others().get(1);
-      Member author = sets.others().get(0);
+  void transferringLargeFileSetToAMemberCausesNoElection() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    try (FileSetTestCluster sets = FileSetTestCluster.start(dir)) {
+      DaemonMember late = sets.followers().get(1);
+      DaemonMember author = sets.followers().get(0);
       late.kill();
       byte[] bytes = new byte[BYTES];
       for (int i = 0; i < FILES; i++) {
@@ -103,7 +106,7 @@ class FilesSecretTest {
         Files.write(sets.files(author).resolve("f" + i), bytes);
       }
       sets.edit(author, "main", "full");
-      sets.write(author).ok();
+      sets.write(author).assertSuccess();
       late.start();
       sets.awaitLeader();
       long term = author.status().orElseThrow().path("term").asLong();

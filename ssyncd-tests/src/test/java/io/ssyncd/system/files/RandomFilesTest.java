@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.files.RoundPlan.Crash;
 import io.ssyncd.system.files.RoundPlan.Objection;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -78,21 +78,22 @@ class RandomFilesTest {
       """;
 
   @TempDir Path dir;
-  private SetCluster sets;
+  private FileSetTestCluster sets;
   private EditOracle oracle;
   private final List<String> history = new ArrayList<>();
   private final Map<String, Long> counts = new TreeMap<>();
 
   @BeforeEach
   void publishTheFirstVersion() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "network namespaces need root");
-    sets = SetCluster.withoutVip(dir);
+    assumeTrue(NetworkNamespace.isPermitted(), "network namespaces need root");
+    sets = FileSetTestCluster.withoutVip(dir);
     Files.writeString(dir.resolve("check"), CHECK.formatted(sets.path(), EditOracle.REFUSAL));
-    Files.writeString(dir.resolve("reload"), RELOAD.formatted(Gate.here(dir), dir));
+    Files.writeString(
+        dir.resolve("reload"), RELOAD.formatted(CheckAndReloadControl.controlMountPoint(dir), dir));
     oracle = new EditOracle(sets);
 
     // The constant files keep deletes below half of the set, where publishing needs --force.
-    Member author = sets.cluster.members().get(0);
+    DaemonMember author = sets.cluster.members().get(0);
     List<String> paths = new ArrayList<>(RoundPlan.FRONTENDS);
     for (String path : RoundPlan.FILES) {
       paths.addAll(List.of(path, "constant/" + paths.size(), "constant/" + (paths.size() + 1)));
@@ -101,7 +102,7 @@ class RandomFilesTest {
       new UserEdit(author.name(), UserEdit.Kind.WRITE_IN_PLACE, path, path)
           .applyTo(sets.files(author));
     }
-    sets.write(author).ok();
+    sets.write(author).assertSuccess();
     eventually(() -> assertQuiescent(List.of()));
     eventually(this::assertHealthy);
   }
@@ -115,10 +116,10 @@ class RandomFilesTest {
 
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS) // Each wait has its own limit.
-  void everyLastWriteIsInAVersionOrPreservedAndReported() throws Exception {
+  void everyFinalEditIsPublishedOrPreservedAndReported() throws Exception {
     log.info("-Dssyncd.seed={} -Dssyncd.rounds={}", SEED, ROUNDS);
     Random random = new Random(SEED);
-    List<String> names = sets.cluster.members().stream().map(Member::name).toList();
+    List<String> names = sets.cluster.members().stream().map(DaemonMember::name).toList();
     long start = System.nanoTime();
     for (int round = 1; round <= ROUNDS; round++) {
       RoundPlan plan = new RoundPlan(round, names, random);
@@ -142,8 +143,8 @@ class RandomFilesTest {
   }
 
   private void play(RoundPlan plan) throws Exception {
-    Member victim = sets.cluster.member(plan.victim);
-    Member survivor = sets.cluster.member(plan.survivor);
+    DaemonMember victim = sets.cluster.member(plan.victim);
+    DaemonMember survivor = sets.cluster.member(plan.survivor);
     note("crash " + plan.crash + ", objection " + plan.objection);
     if (plan.objection == Objection.FAILING_RELOAD) {
       note("the next reload on " + survivor.name() + " will fail");
@@ -176,16 +177,17 @@ class RandomFilesTest {
   }
 
   private void edit(UserEdit edit) throws IOException {
-    Member member = sets.cluster.member(edit.member());
+    DaemonMember member = sets.cluster.member(edit.member());
     edit.applyTo(sets.files(member));
     oracle.record(edit);
     note(edit.toString());
     count("edits", 1);
-    count("edits without a daemon", member.alive() ? 0 : 1);
+    count("edits without a daemon", member.isAlive() ? 0 : 1);
   }
 
   /** The journal exists from the start of a switch to its end. */
-  private void editAndKillInSwitch(List<RoundPlan.Step> steps, Member victim) throws Exception {
+  private void editAndKillInSwitch(List<RoundPlan.Step> steps, DaemonMember victim)
+      throws Exception {
     Path journal = sets.files(victim).resolve(".ssyncd/journal");
     try (WatchService watcher = journal.getFileSystem().newWatchService()) {
       journal.getParent().register(watcher, StandardWatchEventKinds.ENTRY_CREATE);
@@ -207,7 +209,7 @@ class RandomFilesTest {
     }
   }
 
-  private void crash(Member victim, Crash crash) {
+  private void crash(DaemonMember victim, Crash crash) {
     if (crash == Crash.STOP) {
       note(victim.name() + " stops");
       victim.stop();
@@ -219,7 +221,7 @@ class RandomFilesTest {
     }
   }
 
-  private boolean assertDecidedWithoutVictim(Member survivor) throws IOException {
+  private boolean assertDecidedWithoutVictim(DaemonMember survivor) throws IOException {
     if (oracle.membersWithRefusedEdits().isEmpty()) {
       assertThat(oracle.newVersions(survivor))
           .extracting(version -> version.path("state").asText())
@@ -260,10 +262,10 @@ class RandomFilesTest {
 
   /** Checks the state that a port clash leaves, then corrects the edits that are still refused. */
   private void repairFrontends() throws Exception {
-    List<Member> refused =
+    List<DaemonMember> refused =
         eventually(
             () -> {
-              List<Member> members = oracle.membersWithRefusedEdits();
+              List<DaemonMember> members = oracle.membersWithRefusedEdits();
               assertQuiescent(members);
               return members;
             });
@@ -282,17 +284,17 @@ class RandomFilesTest {
         .toList();
   }
 
-  private List<EditOracle.Outcome> assertQuiescent(List<Member> refused) throws IOException {
+  private List<EditOracle.Outcome> assertQuiescent(List<DaemonMember> refused) throws IOException {
     oracle.assertConverged(refused);
     return oracle.assertNoWriteIsLost(refused);
   }
 
   /** Runs {@code files dismiss} once, on each member in turn from round to round. */
   private void dismissAndAwaitHealthy() throws Exception {
-    List<Member> members = sets.cluster.members();
-    Member member = members.get((int) (counts.getOrDefault("rounds", 0L) % members.size()));
+    List<DaemonMember> members = sets.cluster.members();
+    DaemonMember member = members.get((int) (counts.getOrDefault("rounds", 0L) % members.size()));
     note("files dismiss on " + member.name());
-    ControlCall.Reply reply = member.ask(EditOracle.request("files-dismiss"));
+    ControlCall.Reply reply = member.sendRequest(EditOracle.request("files-dismiss"));
     assertThat(reply.exit()).as("files dismiss: %s", reply).isZero();
     eventually(this::assertHealthy);
   }
@@ -304,7 +306,7 @@ class RandomFilesTest {
 
   /** Retries assertions until they hold. A starting daemon causes an {@link IOException}. */
   private static <T> T eventually(Callable<T> assertions) throws Exception {
-    long deadline = System.nanoTime() + Cluster.PATIENCE.toNanos();
+    long deadline = System.nanoTime() + DaemonCluster.TIMEOUT.toNanos();
     while (true) {
       try {
         return assertions.call();

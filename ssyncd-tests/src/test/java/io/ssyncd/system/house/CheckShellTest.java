@@ -3,7 +3,7 @@ package io.ssyncd.system.house;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ class CheckShellTest {
 
   @BeforeEach
   void exemptOneScript() throws IOException {
-    assumeTrue(Command.find("shellcheck").isPresent(), "ShellCheck is installed");
+    assumeTrue(ExternalCommand.find("shellcheck").isPresent(), "ShellCheck is installed");
     write("build/shellcheck-exempt.txt", "scripts/old\n");
   }
 
@@ -40,7 +40,7 @@ class CheckShellTest {
   void rejectsANewScriptWithAFinding(String path, String firstLine) throws IOException {
     write(path, firstLine + UNQUOTED_VARIABLE);
 
-    Command.Result result = check();
+    ExternalCommand.Result result = check();
 
     assertThat(result.exit()).isEqualTo(1);
     assertThat(result.out()).contains(path, "SC2086");
@@ -53,11 +53,11 @@ class CheckShellTest {
     write("scripts/other", "#!/usr/bin/env fish" + UNQUOTED_VARIABLE);
     write("scripts/clean", "#!/bin/sh\nrm \"$1\"\n");
 
-    assertThat(check().ok().out()).contains("no findings in 1 ");
+    assertThat(check().assertSuccess().out()).contains("no findings in 1 ");
   }
 
-  private Command.Result check() {
-    return Command.run(List.of(SCRIPT.toString(), checkout.toString()));
+  private ExternalCommand.Result check() {
+    return ExternalCommand.run(List.of(SCRIPT.toString(), checkout.toString()));
   }
 
   private void write(String path, String text) throws IOException {

@@ -53,7 +53,7 @@ final class CodingRules {
   };
 
   @ArchTest
-  static final ArchRule classesAreNamedAfterWhatTheyAre =
+  static final ArchRule noClassNameEndsInManagerHelperUtilOrImpl =
       noClasses().should().haveNameMatching(".*(Manager|Helper|Utils?|Impl)(\\$.*)?");
 
   @ArchTest
@@ -74,15 +74,17 @@ final class CodingRules {
           .should(ACCESS_STANDARD_STREAMS);
 
   /**
-   * {@code Masked} decides who is shown the key of a record, and whose text is compared with it.
+   * {@code SecretRedactor} decides who is shown the key of a record, and whose text is compared
+   * with it.
    */
   @ArchTest
-  static final ArchRule noVerbLooksAtKeysByItself =
+  static final ArchRule controlHandlersDoNotReadRecordKeysDirectly =
       noClasses()
           .that()
           .resideInAPackage("io.ssyncd.daemon.[control|legacy]..")
           .and()
-          .haveNameNotMatching(".*\\.(Masked|SessionJson|SessionOrder|Needle)(\\$.*)?")
+          .haveNameNotMatching(
+              ".*\\.(SecretRedactor|RecordJsonConverter|RecordDisplayOrder|SearchTerm)(\\$.*)?")
           .should()
           .callMethodWhere(
               describe(
@@ -91,7 +93,7 @@ final class CodingRules {
                       (call.getTargetOwner().getSimpleName() + "." + call.getName())
                           .matches(
                               "(Http|Opaque)Key\\.key|SessionKey\\.order|EndpointFactory\\.identityOf"
-                                  + "|SessionJson\\.(of|key|identity|name)")));
+                                  + "|RecordJsonConverter\\.(of|key|identity|name)")));
 
   /** The test kit and the benchmarks are not part of the product. */
   @ArchTest
@@ -129,15 +131,15 @@ final class CodingRules {
         .as("classes that use ATOMIC_MOVE")
         .containsExactlyInAnyOrder(
             AtomicFile.class.getSimpleName(),
-            "Aside",
-            "BlobFiles",
-            "BtrfsAside",
+            "ConflictCopies",
+            "BlobFileIndex",
+            "BtrfsPreservedCopies",
             "BtrfsDriver",
             "RetiredSubvolume",
             "SnapshotSaveCommand",
             "StagedTree",
             "SyncedSnapshot",
-            "ZfsAside");
+            "ZfsPreservedCopies");
   }
 
   /** The simulator, the test kit and the benchmarks are not part of the product. */
@@ -155,18 +157,18 @@ final class CodingRules {
           .because("Threads gives every thread a name and sets its daemon flag");
 
   @ArchTest
-  static void everyPackageSaysWhatItIsFor(JavaClasses classes) {
-    Set<String> silent = new TreeSet<>();
+  static void everyPackageHasPackageInfo(JavaClasses classes) {
+    Set<String> undocumented = new TreeSet<>();
     for (JavaClass type : classes) {
       if (type.getPackage().tryGetPackageInfo().isEmpty()) {
-        silent.add(type.getPackageName());
+        undocumented.add(type.getPackageName());
       }
     }
-    assertThat(silent).as("packages without package-info.java").isEmpty();
+    assertThat(undocumented).as("packages without package-info.java").isEmpty();
   }
 
   @ArchTest
-  static void everyPackageOfTheHouseIsLookedAt(JavaClasses classes) {
+  static void everyProductPackageIsAnalyzed(JavaClasses classes) {
     for (String name : PACKAGES) {
       assertThat(classes.containPackage(name)).as(name).isTrue();
     }

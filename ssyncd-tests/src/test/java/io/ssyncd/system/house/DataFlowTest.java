@@ -20,16 +20,17 @@ class DataFlowTest {
   private static final Path TOP = Path.of("").toAbsolutePath().getParent();
 
   @Test
-  void itsClassesAreThereAndNoWayComesBack() throws IOException {
+  void codeTourNamesExistingClassesAtMostOncePerSection() throws IOException {
     List<String> missing = new ArrayList<>();
     int found = 0;
-    for (String way : Files.readString(TOP.resolve("docs/internals/code-tour.md")).split("\n## ")) {
-      Set<String> gone = new HashSet<>();
-      Matcher step = STEP.matcher(way);
+    for (String section :
+        Files.readString(TOP.resolve("docs/internals/code-tour.md")).split("\n## ")) {
+      Set<String> visited = new HashSet<>();
+      Matcher step = STEP.matcher(section);
       while (step.find()) {
         String name = step.group(1) + "." + step.group(2);
-        assertThat(gone.add(name)).as("%s is there once", name).isTrue();
-        if (!isThere(name)) {
+        assertThat(visited.add(name)).as("%s is there once", name).isTrue();
+        if (!classExists(name)) {
           missing.add(name);
         }
         found++;
@@ -39,7 +40,7 @@ class DataFlowTest {
     assertThat(found).isGreaterThan(30);
   }
 
-  private static boolean isThere(String name) throws IOException {
+  private static boolean classExists(String name) throws IOException {
     String file = "src/main/java/io/ssyncd/" + name.replace('.', '/') + ".java";
     try (Stream<Path> modules = Files.list(TOP)) {
       return modules.anyMatch(module -> Files.exists(module.resolve(file)));

@@ -44,14 +44,14 @@ final class DependencyRules {
   private static final String DATA = "io.ssyncd.data..";
   private static final String PROCESS = "io.ssyncd.log.process";
   private static final String PROGRAM = "io.ssyncd.source.program..";
-  private static final String STAND_IN = "io.ssyncd.pound.standin..";
+  private static final String POUND_SIMULATOR = "io.ssyncd.pound.standin..";
   private static final String[] PROGRAMS = {
     "io.ssyncd.daemon..", "io.ssyncd.ctl..", "io.ssyncd.demo..", "io.ssyncd.manual.."
   };
   private static final String[] MEASURING = {"io.ssyncd.bench..", "io.ssyncd.testkit.."};
 
   /** What the face of a node, {@link SyncNode}, joins: each uses those before it alone. */
-  private static final List<String> PARTS_OF_A_NODE =
+  private static final List<String> NODE_LAYERS =
       List.of(
           "io.ssyncd.node",
           "io.ssyncd.node.diff",
@@ -72,12 +72,12 @@ final class DependencyRules {
           "io.ssyncd.node.lifecycle");
 
   /** How many of the first parts other modules may use. */
-  private static final int FOR_PROGRAMS = 4;
+  private static final int PUBLIC_LAYER_COUNT = 4;
 
-  private static final int MOST_FILES = 40;
+  private static final int MAX_FILES_PER_PACKAGE = 40;
 
   /** The pair of old daemons, and the old tool: gone one day. */
-  private static final String[] OLD_PAIR = {
+  private static final String[] LEGACY_PACKAGES = {
     "io.ssyncd.source.pair..",
     "io.ssyncd.sink.pair..",
     "io.ssyncd.daemon.pair..",
@@ -90,7 +90,7 @@ final class DependencyRules {
   private static final String[] PLAIN = {"java..", "javax..", "jdk..", "org.jspecify.."};
 
   @ArchTest
-  static final ArchRule onlyLogAtomixKnowsAtomix =
+  static final ArchRule onlyAtomixAdapterDependsOnAtomix =
       noClasses()
           .that()
           .resideOutsideOfPackage(LOG_ATOMIX)
@@ -105,12 +105,13 @@ final class DependencyRules {
               resideInAnyPackage(SESSION, TABLE, LOG, NODE).and(not(resideInAPackage(LOG_ATOMIX))))
           .should()
           .onlyDependOnClassesThat()
-          .resideInAnyPackage(with(PLAIN, OURS, "org.slf4j.."));
-
-  @ArchTest static final ArchRule sessionKnowsNothingElseOfOurs = ours(SESSION);
+          .resideInAnyPackage(concat(PLAIN, OURS, "org.slf4j.."));
 
   @ArchTest
-  static final ArchRule theTableKnowsOnlyRecordsAndTheLogsPort =
+  static final ArchRule sessionPackageDependsOnNoOtherProjectPackage = dependsOnlyOn(SESSION);
+
+  @ArchTest
+  static final ArchRule tablePackageDependsOnlyOnRecordsAndLogApi =
       classes()
           .that()
           .resideInAPackage(TABLE)
@@ -121,7 +122,7 @@ final class DependencyRules {
                   .or(not(resideInAPackage(OURS))));
 
   @ArchTest
-  static final ArchRule theLogKnowsOnlyRecords =
+  static final ArchRule logApiDependsOnlyOnRecords =
       classes()
           .that(resideInAPackage(LOG).and(not(resideInAPackage(LOG_ATOMIX))))
           .should()
@@ -130,10 +131,12 @@ final class DependencyRules {
                   .and(not(resideInAPackage(LOG_ATOMIX)))
                   .or(not(resideInAPackage(OURS))));
 
-  @ArchTest static final ArchRule theAtomixLogKnowsOnlyItsPort = ours(LOG_ATOMIX, LOG, SESSION);
+  @ArchTest
+  static final ArchRule atomixAdapterDependsOnlyOnLogApiAndRecords =
+      dependsOnlyOn(LOG_ATOMIX, LOG, SESSION);
 
   @ArchTest
-  static final ArchRule theNodeUsesThePortNeverAtomix =
+  static final ArchRule nodeDependsOnLogApiButNotOnAtomixAdapter =
       classes()
           .that()
           .resideInAPackage(NODE)
@@ -144,18 +147,20 @@ final class DependencyRules {
                   .or(not(resideInAPackage(OURS))));
 
   @ArchTest
-  static final ArchRule sourcesUseOnlyTheLibrary = ours(SOURCES, SESSION, TABLE, LOG, NODE);
+  static final ArchRule sourcesUseOnlyTheLibrary =
+      dependsOnlyOn(SOURCES, SESSION, TABLE, LOG, NODE);
 
   @ArchTest
   static final ArchRule sinksUseOnlyTheLibraryAndSources =
-      ours(SINKS, SOURCES, SESSION, TABLE, LOG, NODE);
+      dependsOnlyOn(SINKS, SOURCES, SESSION, TABLE, LOG, NODE);
 
   /** The log's side of a file set, and the disk's, know each other by their interfaces alone. */
   @ArchTest
-  static final ArchRule fileSetsUseOnlyTheLibrary = ours(FILES, SESSION, LOG, TABLE, NODE, PROGRAM);
+  static final ArchRule fileSetsUseOnlyTheLibrary =
+      dependsOnlyOn(FILES, SESSION, LOG, TABLE, NODE, PROGRAM);
 
   @ArchTest
-  static final ArchRule filesInTheClusterKnowNoDisk =
+  static final ArchRule fileSetClusterCodeDoesNotDependOnDiskCode =
       noClasses()
           .that()
           .resideInAPackage("io.ssyncd.files.cluster..")
@@ -164,7 +169,7 @@ final class DependencyRules {
           .resideInAnyPackage("io.ssyncd.files.tree..", PROCESS, PROGRAM);
 
   @ArchTest
-  static final ArchRule filesOnDiskKnowNoCluster =
+  static final ArchRule fileSetDiskCodeDoesNotDependOnClusterCode =
       noClasses()
           .that()
           .resideInAPackage("io.ssyncd.files.tree..")
@@ -173,8 +178,8 @@ final class DependencyRules {
           .resideInAnyPackage("io.ssyncd.files.cluster..", NODE);
 
   @ArchTest
-  static final ArchRule datasetsInTheClusterKnowNoDisk =
-      ours(
+  static final ArchRule datasetClusterCodeDoesNotDependOnDiskCode =
+      dependsOnlyOn(
           "io.ssyncd.data.cluster",
           "io.ssyncd.data",
           "io.ssyncd.data.stream",
@@ -184,15 +189,15 @@ final class DependencyRules {
           NODE);
 
   @ArchTest
-  static final ArchRule datasetsOnDiskKnowNoCluster =
-      ours("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROCESS, PROGRAM);
+  static final ArchRule datasetDiskCodeDoesNotDependOnClusterCode =
+      dependsOnlyOn("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROCESS, PROGRAM);
 
   @ArchTest
-  static final ArchRule streamsKnowOnlyCertificates =
-      ours("io.ssyncd.data.stream", "io.ssyncd.data", CONCURRENT, "io.ssyncd.log.tls");
+  static final ArchRule datasetStreamsDependOnlyOnDatasetApiConcurrencyAndTls =
+      dependsOnlyOn("io.ssyncd.data.stream", "io.ssyncd.data", CONCURRENT, "io.ssyncd.log.tls");
 
   @ArchTest
-  static final ArchRule nobodyBesideNamesTheAdapter =
+  static final ArchRule sourcesSinksFilesAndDatasetsDoNotDependOnAtomixAdapter =
       noClasses()
           .that()
           .resideInAnyPackage(SOURCES, SINKS, FILES, DATA)
@@ -201,25 +206,25 @@ final class DependencyRules {
           .resideInAPackage(LOG_ATOMIX);
 
   @ArchTest
-  static final ArchRule theStandInKnowsNothingOfOurs =
+  static final ArchRule poundSimulatorDependsOnlyOnTheJdk =
       classes()
           .that()
-          .resideInAPackage(STAND_IN)
+          .resideInAPackage(POUND_SIMULATOR)
           .should()
           .onlyDependOnClassesThat()
-          .resideInAnyPackage(with(PLAIN, STAND_IN));
+          .resideInAnyPackage(concat(PLAIN, POUND_SIMULATOR));
 
   @ArchTest
-  static final ArchRule nothingUsesThePrograms =
+  static final ArchRule librariesDoNotDependOnExecutables =
       noClasses()
           .that()
-          .resideOutsideOfPackages(with(MEASURING, PROGRAMS))
+          .resideOutsideOfPackages(concat(MEASURING, PROGRAMS))
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage(PROGRAMS);
 
   @ArchTest
-  static final ArchRule theDaemonDoesNotKnowItsTool =
+  static final ArchRule daemonDoesNotDependOnCtlOrTestCode =
       noClasses()
           .that()
           .resideInAPackage("io.ssyncd.daemon..")
@@ -232,7 +237,7 @@ final class DependencyRules {
    * and {@code RecordCodec} alone knows those of the first release by their types.
    */
   @ArchTest
-  static final ArchRule whoKeepsRecordsNamesNoKind =
+  static final ArchRule genericCodeDoesNotReferToSpecificRecordKinds =
       noClasses()
           .that(
               resideInAnyPackage(LOG, TABLE, NODE, "io.ssyncd.daemon.control..")
@@ -252,7 +257,7 @@ final class DependencyRules {
                               .equals("io.ssyncd.session.Feed.RECENT")));
 
   @ArchTest
-  static final ArchRule onlyWhatTalksToPoundTheKernelAndSystemdIsNative =
+  static final ArchRule onlyListedPackagesUseNativeCalls =
       noClasses()
           .that()
           .resideOutsideOfPackages(
@@ -277,11 +282,11 @@ final class DependencyRules {
           .ignoreDependency(belongToAnyOf(SyncNode.class), alwaysTrue());
 
   @ArchTest
-  static void aPartOfANodeUsesThoseBeforeItAlone(JavaClasses classes) {
-    for (int i = 0; i < PARTS_OF_A_NODE.size(); i++) {
-      String[] before = PARTS_OF_A_NODE.subList(0, i + 1).toArray(String[]::new);
+  static void nodePackagesDependOnlyOnLowerLayers(JavaClasses classes) {
+    for (int i = 0; i < NODE_LAYERS.size(); i++) {
+      String[] before = NODE_LAYERS.subList(0, i + 1).toArray(String[]::new);
       classes()
-          .that(resideInAPackage(PARTS_OF_A_NODE.get(i)).and(not(belongToAnyOf(SyncNode.class))))
+          .that(resideInAPackage(NODE_LAYERS.get(i)).and(not(belongToAnyOf(SyncNode.class))))
           .should()
           .onlyDependOnClassesThat(resideInAnyPackage(before).or(not(resideInAPackage(NODE))))
           .check(classes);
@@ -289,38 +294,39 @@ final class DependencyRules {
   }
 
   @ArchTest
-  static void thePartsOfANodeAreListedAndSmall(JavaClasses classes) {
+  static void nodePackagesAreListedAndWithinTheFileLimit(JavaClasses classes) {
     Map<String, Set<String>> files = new TreeMap<>();
     for (JavaClass type : classes.that(resideInAPackage(NODE))) {
       files
           .computeIfAbsent(type.getPackageName(), unused -> new TreeSet<>())
           .add(type.getSource().flatMap(Source::getFileName).orElseThrow());
     }
-    assertThat(files).containsOnlyKeys(PARTS_OF_A_NODE);
-    assertThat(files.values()).allSatisfy(some -> assertThat(some).hasSizeLessThan(MOST_FILES + 1));
+    assertThat(files).containsOnlyKeys(NODE_LAYERS);
+    assertThat(files.values())
+        .allSatisfy(some -> assertThat(some).hasSizeLessThan(MAX_FILES_PER_PACKAGE + 1));
   }
 
   @ArchTest
-  static final ArchRule onlyANodeEntersItsParts =
+  static final ArchRule internalNodePackagesAreNotUsedFromOutside =
       noClasses()
           .that()
           .resideOutsideOfPackage(NODE)
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage(PARTS_OF_A_NODE.stream().skip(FOR_PROGRAMS).toArray(String[]::new));
+          .resideInAnyPackage(NODE_LAYERS.stream().skip(PUBLIC_LAYER_COUNT).toArray(String[]::new));
 
   @ArchTest
-  static final ArchRule theOldPairIsEnteredFromTheDaemonsBeginningAlone =
+  static final ArchRule onlyDaemonStartupDependsOnLegacyPackages =
       noClasses()
           .that()
-          .resideOutsideOfPackages(OLD_PAIR)
+          .resideOutsideOfPackages(LEGACY_PACKAGES)
           .and()
           .haveNameNotMatching("io\\.ssyncd\\.daemon\\.(Daemon|Main)(\\$.*)?")
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage(OLD_PAIR);
+          .resideInAnyPackage(LEGACY_PACKAGES);
 
-  private static ArchRule ours(String of, String... others) {
+  private static ArchRule dependsOnlyOn(String of, String... others) {
     return classes()
         .that()
         .resideInAPackage(of)
@@ -329,7 +335,7 @@ final class DependencyRules {
             resideInAPackage(of).or(resideInAnyPackage(others)).or(not(resideInAPackage(OURS))));
   }
 
-  private static String[] with(String[] some, String... more) {
+  private static String[] concat(String[] some, String... more) {
     String[] all = java.util.Arrays.copyOf(some, some.length + more.length);
     System.arraycopy(more, 0, all, some.length, more.length);
     return all;

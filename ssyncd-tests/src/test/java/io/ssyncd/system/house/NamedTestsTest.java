@@ -25,7 +25,7 @@ class NamedTestsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"guarantees.md", "internals/threat-model.md", "internals/atomix.md"})
-  void areThere(String page) throws IOException {
+  void testsCitedInTheDocsExist(String page) throws IOException {
     Map<String, String> sources = sources();
     List<String> missing = new ArrayList<>();
     int found = 0;

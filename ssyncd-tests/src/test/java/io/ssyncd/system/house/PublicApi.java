@@ -94,14 +94,15 @@ public final class PublicApi {
   static List<String> libraryClasses() throws IOException, URISyntaxException {
     List<String> names = new ArrayList<>();
     for (Class<?> module : MODULES) {
-      names.addAll(classesBeside(module));
+      names.addAll(classesInSameModule(module));
     }
     names.removeIf(name -> !isLibraryType(name));
     return names;
   }
 
   /** The names of all classes in the same archive, or the same directory. */
-  private static List<String> classesBeside(Class<?> one) throws IOException, URISyntaxException {
+  private static List<String> classesInSameModule(Class<?> one)
+      throws IOException, URISyntaxException {
     Path code = Path.of(one.getProtectionDomain().getCodeSource().getLocation().toURI());
     if (Files.isDirectory(code)) {
       return classesIn(code);

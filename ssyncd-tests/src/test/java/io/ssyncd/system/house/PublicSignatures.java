@@ -28,7 +28,7 @@ final class PublicSignatures {
   static final String TO_IMPLEMENT = ": to implement ";
 
   private static final String OURS = "io.ssyncd.";
-  private static final Set<String> OF_EVERY_OBJECT = Set.of("equals", "hashCode", "toString");
+  private static final Set<String> OBJECT_METHODS = Set.of("equals", "hashCode", "toString");
 
   private final Class<?> type;
   private final boolean open;
@@ -49,7 +49,8 @@ final class PublicSignatures {
   }
 
   /** What a program written against a release would miss today, or have to implement besides. */
-  static SortedSet<String> breaks(SortedSet<String> released, SortedSet<String> today) {
+  static SortedSet<String> findBreakingChanges(
+      SortedSet<String> released, SortedSet<String> today) {
     SortedSet<String> breaks = new TreeSet<>();
     for (String line : released) {
       if (!today.contains(line) && !line.contains(TO_IMPLEMENT)) {
@@ -86,8 +87,8 @@ final class PublicSignatures {
           .forEach(supertype -> add(": is " + supertype.getTypeName()));
       usable(from.getDeclaredFields()).forEach(field -> add(": " + text(field)));
       usable(from.getDeclaredMethods())
-          .filter(method -> from == type || !isOfInterfaceAlone(method))
-          .filter(method -> !OF_EVERY_OBJECT.contains(method.getName()))
+          .filter(method -> from == type || !isStaticInterfaceMethod(method))
+          .filter(method -> !OBJECT_METHODS.contains(method.getName()))
           .forEach(method -> add(": " + text(method)));
     }
   }
@@ -128,7 +129,7 @@ final class PublicSignatures {
   }
 
   /** A static method of an interface is called by the name of that interface only. */
-  private static boolean isOfInterfaceAlone(Method method) {
+  private static boolean isStaticInterfaceMethod(Method method) {
     return method.getDeclaringClass().isInterface() && Modifier.isStatic(method.getModifiers());
   }
 

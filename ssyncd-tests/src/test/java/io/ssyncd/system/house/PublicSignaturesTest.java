@@ -53,7 +53,7 @@ public class PublicSignaturesTest {
   }
 
   @Test
-  void anInterfaceIsItsMethodsAndWhatHasToBeImplemented() {
+  void interfaceSignaturesListMembersAndAbstractMethods() {
     String read =
         "<E extends T> java.util.List<E> read(T, java.lang.String[]...) throws java.io.IOException";
     assertThat(of(Port.class))
@@ -69,7 +69,7 @@ public class PublicSignaturesTest {
   }
 
   @Test
-  void aClassHasWhatItInheritsAndARecordItsConstructorAndAccessors() {
+  void signaturesIncludeInheritedMethodsAndRecordConstructorAndAccessors() {
     assertThat(of(Hidden.class)).isEmpty();
     assertThat(of(Open.class))
         .containsExactlyInAnyOrder("Open: class", "Open: is Hidden", "Open: int value()");
@@ -82,20 +82,20 @@ public class PublicSignaturesTest {
   }
 
   @Test
-  void whatIsGoneOrAskedForBesidesIsABreakAndWhatIsAddedIsNone() {
+  void removalsAndNewAbstractMethodsAreBreakingButOtherAdditionsAreNot() {
     SortedSet<String> released =
         new TreeSet<>(List.of("A: open to subtypes", "A: int x()", "A: to implement int x()"));
 
-    assertThat(PublicSignatures.breaks(released, released)).isEmpty();
+    assertThat(PublicSignatures.findBreakingChanges(released, released)).isEmpty();
     assertThat(
-            PublicSignatures.breaks(
+            PublicSignatures.findBreakingChanges(
                 released,
                 new TreeSet<>(
                     List.of(
                         "A: open to subtypes", "A: int x()", "A: int y()", "B: to implement z"))))
         .isEmpty();
     assertThat(
-            PublicSignatures.breaks(
+            PublicSignatures.findBreakingChanges(
                 released,
                 new TreeSet<>(List.of("A: open to subtypes", "A: long x()", "A: to implement y"))))
         .containsExactly("asked besides: A: to implement y", "gone or changed: A: int x()");

@@ -2,7 +2,7 @@ package io.ssyncd.system.house;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.system.Released;
+import io.ssyncd.system.ReleasedDataArchive;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SortedSet;
@@ -24,16 +24,16 @@ class ReleasedSignaturesTest {
   @MethodSource("io.ssyncd.testkit.release.Releases#all")
   void keepsTheApiOfTheRelease(String release) throws Exception {
     SortedSet<String> released =
-        new TreeSet<>(Files.readAllLines(Released.resource(release, "signatures.txt")));
+        new TreeSet<>(Files.readAllLines(ReleasedDataArchive.resource(release, "signatures.txt")));
 
     assertThat(released).isNotEmpty();
-    assertThat(PublicSignatures.breaks(released, PublicApi.signatures()))
+    assertThat(PublicSignatures.findBreakingChanges(released, PublicApi.signatures()))
         .as("changes that break programs written against %s", release)
         .isEmpty();
   }
 
   @Test
-  void theManualNamesThePackagesForPrograms() throws Exception {
+  void manualListsExactlyThePublicApiPackages() throws Exception {
     SortedSet<String> packages = new TreeSet<>();
     for (String name : PublicApi.libraryClasses()) {
       packages.add(name.substring(0, name.lastIndexOf('.')));

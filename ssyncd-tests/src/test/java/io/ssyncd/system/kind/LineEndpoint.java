@@ -32,17 +32,17 @@ import org.jspecify.annotations.Nullable;
 
 /** The files of a host: looked at some times a second, and written as the cluster has them. */
 final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
-  private static final long LOOK_MS = 50;
+  private static final long POLL_INTERVAL_MS = 50;
 
   private final Feed feed;
   private final LineFiles files;
-  private final ScheduledExecutorService looks = Executors.newSingleThreadScheduledExecutor();
+  private final ScheduledExecutorService poller = Executors.newSingleThreadScheduledExecutor();
 
   /** Null while it is stopped. */
   private @Nullable Intake intake;
 
   /** What the cluster was told of, or has written here. */
-  private Map<OpaqueKey, Bytes> told = Map.of();
+  private Map<OpaqueKey, Bytes> reported = Map.of();
 
   private volatile long events;
   private volatile @Nullable IOException failure;
@@ -50,10 +50,11 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
   LineEndpoint(Feed feed, LineFiles files) {
     this.feed = feed;
     this.files = files;
-    var unused = looks.scheduleWithFixedDelay(this::look, 0, LOOK_MS, TimeUnit.MILLISECONDS);
+    var unused =
+        poller.scheduleWithFixedDelay(this::poll, 0, POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
   }
 
-  private synchronized void look() {
+  private synchronized void poll() {
     Intake to = intake;
     if (to == null) {
       return;
@@ -63,18 +64,18 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
       List<Mutation> changes = new ArrayList<>();
       now.forEach(
           (key, value) -> {
-            if (!value.equals(told.get(key))) {
+            if (!value.equals(reported.get(key))) {
               changes.add(
                   new Mutation.Put(new OpaqueRecord(key, System.currentTimeMillis(), value)));
             }
           });
-      told.keySet().stream()
+      reported.keySet().stream()
           .filter(key -> !now.containsKey(key))
           .forEach(key -> changes.add(new Mutation.Delete(key)));
       events += changes.size();
       // What finds no room is told with the next look.
       if (changes.stream().allMatch(to::offer)) {
-        told = now;
+        reported = now;
       }
       failure = null;
     } catch (IOException e) {
@@ -92,14 +93,14 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
     Map<OpaqueKey, Bytes> held = new TreeMap<>();
     for (Scope scope : to.table().counts().keySet()) {
       if (feed.covers(scope)) {
-        held.putAll(held(to.table().records(scope)));
+        held.putAll(valuesByKey(to.table().records(scope)));
       }
     }
-    told = held;
+    reported = held;
     intake = to;
   }
 
-  private static SortedMap<OpaqueKey, Bytes> held(List<SessionRecord> records) {
+  private static SortedMap<OpaqueKey, Bytes> valuesByKey(List<SessionRecord> records) {
     SortedMap<OpaqueKey, Bytes> held = new TreeMap<>();
     for (SessionRecord record : records) {
       OpaqueRecord its = (OpaqueRecord) record;
@@ -115,7 +116,7 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
 
   @Override
   public synchronized void resync() {
-    told = Map.of();
+    reported = Map.of();
   }
 
   @Override
@@ -129,7 +130,7 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
       if (!order.fence().holds()) {
         throw new FencedException(order.fence().why());
       }
-      Map<OpaqueKey, Bytes> wanted = held(order.table().records(scope));
+      Map<OpaqueKey, Bytes> wanted = valuesByKey(order.table().records(scope));
       Map<OpaqueKey, Bytes> there = files.read(scope);
       if (!order.dryRun()) {
         files.write(scope, wanted);
@@ -195,6 +196,6 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
 
   @Override
   public void close() {
-    looks.shutdownNow();
+    poller.shutdownNow();
   }
 }

@@ -15,7 +15,7 @@ public final class LinesDaemon {
   public static void main(String[] args) {
     RecordKinds.add(
         Kind.CUSTOM,
-        (section, most, data) -> new LineEndpoints(Path.of(section.required("directory"))));
+        (section, most, data) -> new LineEndpointFactory(Path.of(section.required("directory"))));
     int own = List.of(args).indexOf(Main.class.getName()) + 1;
     Main.main(Arrays.copyOfRange(args, own, args.length));
   }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -33,31 +33,31 @@ class NewKindTest {
   @TempDir Path dir;
 
   /** Ours in the place of the daemon's own, whose name becomes an argument. */
-  private static String withLines() throws Exception {
-    Path lib = Distribution.built().ssyncdctl().resolveSibling("../lib").normalize();
+  private static String pluginJavaOptions() throws Exception {
+    Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(LinesDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     return SMALL_FILES + " -cp " + lib + "/*:" + tests + " " + LinesDaemon.class.getName();
   }
 
-  private Cluster cluster() throws Exception {
+  private DaemonCluster cluster() throws Exception {
     ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2", "w1").witness("w1");
     spec.environment("SSYNCD_JAVA_OPTS", SMALL_FILES);
     for (String balancer : List.of("lb1", "lb2")) {
       Path files = Files.createDirectories(dir.resolve("lines-" + balancer));
-      spec.environmentOf(balancer, "SSYNCD_JAVA_OPTS", withLines());
-      spec.lineOf(
+      spec.memberEnvironment(balancer, "SSYNCD_JAVA_OPTS", pluginJavaOptions());
+      spec.addMemberConfigLine(
           balancer,
           "custom { enabled = true, materialise = on-promotion, directory = \"" + files + "\" }");
     }
     return spec.build();
   }
 
-  private Path file(Member of) {
+  private Path file(DaemonMember of) {
     return dir.resolve("lines-" + of.name()).resolve("cellar");
   }
 
-  private String lines(Member of) {
+  private String lines(DaemonMember of) {
     try {
       return Files.exists(file(of)) ? Files.readString(file(of)) : "";
     } catch (IOException e) {
@@ -66,68 +66,69 @@ class NewKindTest {
   }
 
   @Test
-  void aKindThatOnlyItsPluginKnowsIsKeptShownAndWritten() throws Exception {
-    try (Cluster cluster = cluster()) {
-      Member leader = cluster.start().awaitLeader();
-      Member follower = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
-      Member witness = cluster.member("w1");
+  void pluginRecordKindIsReplicatedShownAndWritten() throws Exception {
+    try (DaemonCluster cluster = cluster()) {
+      DaemonMember leader = cluster.start().awaitLeader();
+      DaemonMember follower = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
+      DaemonMember witness = cluster.member("w1");
       assertThat(leader.status().orElseThrow().path("sessions").has("custom")).isFalse();
 
       Files.writeString(file(leader), LINES);
       cluster.awaitCount("custom", "cellar", 2);
-      isToldByTheTool(follower);
-      Command.Result unknown = witness.ctl("show", "custom");
+      assertShownBySsyncdctl(follower);
+      ExternalCommand.Result unknown = witness.runCtl("show", "custom");
       assertThat(unknown.exit()).isEqualTo(64);
       assertThat(unknown.err()).contains("http, recent or nft, not \"custom\"");
 
-      assertThat(follower.ctl("write", "custom", "--dry-run").ok().err())
+      assertThat(follower.runCtl("write", "custom", "--dry-run").assertSuccess().err())
           .contains("custom cellar: 2 to write");
       assertThat(lines(follower)).isEmpty();
-      follower.ctl("write", "all").ok();
+      follower.runCtl("write", "all").assertSuccess();
       assertThat(lines(follower)).isEqualTo(LINES);
 
       // It moves the log on, so that a snapshot has what is left.
-      follower.ctl("purge", "--key", "bob", "--yes").ok();
+      follower.runCtl("purge", "--key", "bob", "--yes").assertSuccess();
       cluster.awaitThat(
           "bob is forgotten", () -> !(lines(leader) + lines(follower)).contains("bob"));
       cluster.killAll();
       cluster.start().awaitLeader();
       cluster.awaitCount("custom", "cellar", 1);
 
-      isWrittenByWhoLeadsNext(cluster);
+      assertWrittenByNewLeader(cluster);
     }
   }
 
-  private static void isToldByTheTool(Member by) throws IOException {
-    assertThat(by.ctl("show", "custom").ok().out())
+  private static void assertShownBySsyncdctl(DaemonMember by) throws IOException {
+    assertThat(by.runCtl("show", "custom").assertSuccess().out())
         .isEqualTo("# cellar\n alice: 10.0.0.1\n bob: 10.0.0.2\n\n");
-    assertThat(by.ctl("count", "custom").ok().out()).isEqualTo("# cellar: 2\n\n");
-    assertThat(by.ctl("find", "alice").ok().out())
+    assertThat(by.runCtl("count", "custom").assertSuccess().out()).isEqualTo("# cellar: 2\n\n");
+    assertThat(by.runCtl("find", "alice").assertSuccess().out())
         .startsWith("custom cellar, key alice\n  10.0.0.1\n  assigned at log index ");
-    assertThat(by.ctl("status").ok().out()).contains("custom (all tables)", "custom cellar");
-    assertThat(by.ctl("-o", "json", "show", "custom").ok().out())
+    assertThat(by.runCtl("status").assertSuccess().out())
+        .contains("custom (all tables)", "custom cellar");
+    assertThat(by.runCtl("-o", "json", "show", "custom").assertSuccess().out())
         .contains("\"kind\":\"custom\",\"scope\":\"cellar\",\"key\":\"alice\"");
   }
 
-  private void isWrittenByWhoLeadsNext(Cluster cluster) throws IOException {
-    Member leader = cluster.awaitLeader();
-    Member next = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
+  private void assertWrittenByNewLeader(DaemonCluster cluster) throws IOException {
+    DaemonMember leader = cluster.awaitLeader();
+    DaemonMember next = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
     Files.delete(file(next));
     leader.kill();
     cluster.awaitThat("the file is there again", () -> lines(next).equals("alice 10.0.0.1\n"));
 
     Files.writeString(file(next), "alice 10.0.0.9\ncarol 10.0.0.3\n");
     cluster.awaitCount("custom", "cellar", 2);
-    next.ctl("stop", "custom").ok();
+    next.runCtl("stop", "custom").assertSuccess();
     // The command returns once the stop is committed. The node closes the feed afterwards.
     cluster.awaitThat(
         "the feed is stopped",
         () ->
             next.status().orElseThrow().path("sources").findValues("started").stream()
                 .noneMatch(JsonNode::asBoolean));
-    next.ctl("start", "custom").ok();
-    next.ctl("clear", "custom", "cellar", "--yes").ok();
+    next.runCtl("start", "custom").assertSuccess();
+    next.runCtl("clear", "custom", "cellar", "--yes").assertSuccess();
     cluster.awaitThat("its lines are gone", () -> lines(next).isEmpty());
-    assertThat(next.ctl("count", "custom").ok().out()).isEmpty();
+    assertThat(next.runCtl("count", "custom").assertSuccess().out()).isEmpty();
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.system.nft;
 
-import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.DaemonMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -20,16 +20,16 @@ final class NftExample {
 
   /** The section {@code nft} of the daemon's configuration. */
   static String section() throws IOException {
-    return found("(?ms)^  (nft \\{.*?^  \\})");
+    return extractFromConfig("(?ms)^  (nft \\{.*?^  \\})");
   }
 
   /** What the section says in a comment of a farm that had tables of xt_recent. */
   static String fromRecent() throws IOException {
-    return found("(?m)^ *# (from-recent .*)$");
+    return extractFromConfig("(?m)^ *# (from-recent .*)$");
   }
 
   /** What keepalived reads there: everything was written. No file counts as 0. */
-  static boolean isReady(Member member) {
+  static boolean isReady(DaemonMember member) {
     try {
       return Files.readString(member.trackFile()).strip().equals("100");
     } catch (NoSuchFileException e) {
@@ -39,7 +39,7 @@ final class NftExample {
     }
   }
 
-  private static String found(String pattern) throws IOException {
+  private static String extractFromConfig(String pattern) throws IOException {
     String text = Files.readString(EXAMPLES.resolve("nftables-farm.conf"));
     Matcher part = Pattern.compile(pattern).matcher(text);
     if (!part.find()) {

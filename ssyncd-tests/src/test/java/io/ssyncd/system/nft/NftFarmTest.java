@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.L4Farm;
-import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,7 +43,7 @@ class NftFarmTest {
 
   private final long seed = System.nanoTime();
   private final Random random = new Random(seed);
-  private final List<String> clients = L4Farm.clients(1000, 200);
+  private final List<String> clients = L4Farm.clientAddresses(1000, 200);
 
   @TempDir Path dir;
   private BalancerNetwork network;
@@ -51,10 +51,10 @@ class NftFarmTest {
 
   @BeforeEach
   void build() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     log.info("seed {}", seed);
     network = BalancerNetwork.of(3);
-    farm = L4Farm.around(network.namespaces().subList(0, 2));
+    farm = L4Farm.create(network.namespaces().subList(0, 2));
   }
 
   @AfterEach
@@ -69,18 +69,18 @@ class NftFarmTest {
 
   /** What the other tests show is worth something: nothing else keeps clients where they were. */
   @Test
-  void withoutTheClusterManyMove() throws Exception {
+  void manyClientsChangeBackendOnFailoverWithoutReplication() throws Exception {
     NetworkNamespace first = network.namespaces().get(0);
     NetworkNamespace second = network.namespaces().get(1);
-    L4Farm.load(first, NftExample.RULES);
-    L4Farm.load(second, NftExample.RULES);
+    L4Farm.loadNftRules(first, NftExample.RULES);
+    L4Farm.loadNftRules(second, NftExample.RULES);
 
-    farm.addressComesTo(first);
-    Map<String, String> before = ask();
-    assertThat(L4Farm.moved(before, ask())).isZero();
-    farm.addressLeaves(first);
-    farm.addressComesTo(second);
-    long moved = L4Farm.moved(before, ask());
+    farm.assignVip(first);
+    Map<String, String> before = requestFromAllClients();
+    assertThat(L4Farm.countMovedClients(before, requestFromAllClients())).isZero();
+    farm.releaseVip(first);
+    farm.assignVip(second);
+    long moved = L4Farm.countMovedClients(before, requestFromAllClients());
 
     log.info("{} of {} moved", moved, clients.size());
     assertThat(moved).isGreaterThan(clients.size() / 4);
@@ -88,51 +88,57 @@ class NftFarmTest {
 
   /** As the manual says it is done: the file is changed and loaded again. */
   @Test
-  void aBackendThatRetiresLosesItsClientsAndTheOtherNone() throws Exception {
+  void removingABackendMovesOnlyItsOwnClients() throws Exception {
     NetworkNamespace balancer = network.namespaces().get(0);
-    L4Farm.load(balancer, NftExample.RULES);
-    farm.addressComesTo(balancer);
-    Map<String, String> before = ask();
+    L4Farm.loadNftRules(balancer, NftExample.RULES);
+    farm.assignVip(balancer);
+    Map<String, String> before = requestFromAllClients();
 
     String rules = Files.readString(NftExample.RULES);
     String fewer =
         rules
             .replace("{ $web1, $web2 }", "{ $web1 }")
             .replace("mod 2 map { 0 : $web1, 1 : $web2 }", "mod 1 map { 0 : $web1 }");
-    L4Farm.load(balancer, Files.writeString(dir.resolve("fewer.nft"), fewer));
-    Map<String, String> after = ask();
-    L4Farm.load(balancer, NftExample.RULES);
+    L4Farm.loadNftRules(balancer, Files.writeString(dir.resolve("fewer.nft"), fewer));
+    Map<String, String> after = requestFromAllClients();
+    L4Farm.loadNftRules(balancer, NftExample.RULES);
 
     assertThat(before.values()).contains("11", "12");
     assertThat(after.values()).containsOnly("11");
-    assertThat(ask()).as("both take clients again, and nobody moves").isEqualTo(after);
+    assertThat(requestFromAllClients())
+        .as("both take clients again, and nobody moves")
+        .isEqualTo(after);
   }
 
   @Test
-  void whoComesToTheNextBalancerKeepsTheBackend() throws Exception {
+  void clientsKeepTheirBackendAfterFailover() throws Exception {
     for (NetworkNamespace balancer : network.namespaces().subList(0, 2)) {
-      L4Farm.load(balancer, NftExample.RULES);
+      L4Farm.loadNftRules(balancer, NftExample.RULES);
     }
-    try (Cluster cluster = served(spec().line(NftExample.section()))) {
-      Map<String, String> before = ask();
+    try (DaemonCluster cluster =
+        startWithVipOnFirstBalancer(spec().addConfigLine(NftExample.section()))) {
+      Map<String, String> before = requestFromAllClients();
       cluster.awaitCount("nft", "inet shop clients4", 1000);
       cluster.awaitCount("nft", "inet shop clients6", 200);
-      noneMoves(cluster, "lb1", "lb2", before);
+      assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
     }
   }
 
   /** The daemons are installed one by one, and that of the balancer that serves comes last. */
   @Test
-  void aFarmThatServedBeforeThereWasAClusterKeepsItsClients() throws Exception {
+  void mappingsCreatedBeforeTheClusterStartedSurviveFailover() throws Exception {
     for (NetworkNamespace balancer : network.namespaces().subList(0, 2)) {
-      L4Farm.load(balancer, NftExample.RULES);
+      L4Farm.loadNftRules(balancer, NftExample.RULES);
     }
-    farm.addressComesTo(network.namespaces().get(0));
-    Map<String, String> before = ask();
+    farm.assignVip(network.namespaces().get(0));
+    Map<String, String> before = requestFromAllClients();
     ClusterSpec spec =
-        spec().line(NftExample.section()).line("promotion.deadline = 1 s").line(LONG_HOLD_DOWN);
-    try (Cluster cluster = spec.build()) {
-      Member standby = cluster.member("lb2");
+        spec()
+            .addConfigLine(NftExample.section())
+            .addConfigLine("promotion.deadline = 1 s")
+            .addConfigLine(LONG_HOLD_DOWN);
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember standby = cluster.member("lb2");
       cluster.start("lb2", "w1");
       cluster.awaitThat(
           "the standby leads, and says why the address is not to come",
@@ -147,91 +153,91 @@ class NftFarmTest {
           });
       cluster.awaitCount("nft", "inet shop clients4", 1000);
       cluster.awaitCount("nft", "inet shop clients6", 200);
-      noneMoves(cluster, "lb1", "lb2", before);
+      assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
     }
   }
 
-  private static String trackWhy(Member member) {
+  private static String trackWhy(DaemonMember member) {
     return member.status().map(s -> s.path("keepalived").path("trackWhy").asText()).orElse("");
   }
 
   /** Each packet refreshes its client, and the map has no size and no flag dynamic. */
   @Test
-  void soDoClientsOfNftlb() throws Exception {
+  void nftlbClientsKeepTheirBackendAfterFailover() throws Exception {
     clients.removeIf(client -> client.contains(":"));
     for (NetworkNamespace balancer : network.namespaces().subList(0, 2)) {
-      L4Farm.load(balancer, RULES.resolve("nftlb.nft"));
+      L4Farm.loadNftRules(balancer, RULES.resolve("nftlb.nft"));
     }
     String section = "nft { enabled = true, maps = [\"ip nftlb persist-*\"] }";
-    try (Cluster cluster = served(spec().line(section))) {
-      Map<String, String> before = ask();
+    try (DaemonCluster cluster = startWithVipOnFirstBalancer(spec().addConfigLine(section))) {
+      Map<String, String> before = requestFromAllClients();
       cluster.awaitCount("nft", "ip nftlb persist-shop", 1000);
-      noneMoves(cluster, "lb1", "lb2", before);
+      assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
     }
   }
 
   /** One balancer after the other gets the new rules, while the other one serves. */
   @Test
-  void soDoThoseOfAFarmThatMovesFromIptables() throws Exception {
+  void clientsKeepTheirBackendDuringMigrationFromIptables() throws Exception {
     clients.subList(100, clients.size()).clear();
     NetworkNamespace old = network.namespaces().get(0);
     String rules = RULES.resolve("iptables-farm").toAbsolutePath().toString();
     old.run("iptables-legacy-restore", rules);
-    L4Farm.load(network.namespaces().get(1), NftExample.RULES);
+    L4Farm.loadNftRules(network.namespaces().get(1), NftExample.RULES);
     ClusterSpec spec =
         spec()
-            .recent()
-            .line("recent.policies { \"_shop_*\" { seconds = 600 } }")
-            .line(NftExample.section())
-            .line("nft." + NftExample.fromRecent());
-    try (Cluster cluster = served(spec)) {
-      Map<String, String> before = ask();
+            .enableRecent()
+            .addConfigLine("recent.policies { \"_shop_*\" { seconds = 600 } }")
+            .addConfigLine(NftExample.section())
+            .addConfigLine("nft." + NftExample.fromRecent());
+    try (DaemonCluster cluster = startWithVipOnFirstBalancer(spec)) {
+      Map<String, String> before = requestFromAllClients();
       cluster.awaitCount("recent", "_shop_0x200_sessions", 50);
       cluster.awaitCount("recent", "_shop_0x201_sessions", 50);
-      noneMoves(cluster, "lb1", "lb2", before);
+      assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
 
       for (String table : List.of("mangle", "nat")) {
         old.run("iptables-legacy", "-w", "-t", table, "-F");
       }
-      L4Farm.load(old, NftExample.RULES);
+      L4Farm.loadNftRules(old, NftExample.RULES);
       cluster.start();
       cluster.awaitCount("nft", "inet shop clients4", 100);
-      noneMoves(cluster, "lb2", "lb1", before);
+      assertFailoverKeepsBackends(cluster, "lb2", "lb1", before);
     }
   }
 
   private ClusterSpec spec() {
     return ClusterSpec.in(dir)
-        .on(network.hosts())
+        .onHosts(network.hosts())
         .members("lb1", "lb2", "w1")
         .witness("w1")
-        .line("promotion.vip = [\"10.0.0.100\"]");
+        .addConfigLine("promotion.vip = [\"10.0.0.100\"]");
   }
 
   /** A cluster whose first balancer has the address, and leads. */
-  private Cluster served(ClusterSpec spec) throws Exception {
-    Cluster cluster = spec.build();
-    farm.addressComesTo(network.of(cluster.member("lb1")));
+  private DaemonCluster startWithVipOnFirstBalancer(ClusterSpec spec) throws Exception {
+    DaemonCluster cluster = spec.build();
+    farm.assignVip(network.of(cluster.member("lb1")));
     assertThat(cluster.start().awaitLeader().name()).isEqualTo("lb1");
     return cluster;
   }
 
   /** The daemon of one balancer is killed, its address goes to the other, and all ask again. */
-  private void noneMoves(Cluster cluster, String from, String to, Map<String, String> before)
-      throws Exception {
+  private void assertFailoverKeepsBackends(
+      DaemonCluster cluster, String from, String to, Map<String, String> before) throws Exception {
     assertThat(before.values().stream().collect(Collectors.groupingBy(each -> each)))
         .hasSize(2)
         .allSatisfy((backend, its) -> assertThat(its).hasSizeGreaterThan(before.size() / 4));
-    Member last = cluster.member(from);
-    Member next = cluster.member(to);
+    DaemonMember last = cluster.member(from);
+    DaemonMember next = cluster.member(to);
     long began = System.nanoTime();
     last.kill();
-    farm.addressLeaves(network.of(last));
+    farm.releaseVip(network.of(last));
     cluster.awaitThat("the other may take the address", () -> NftExample.isReady(next));
-    farm.addressComesTo(network.of(next));
+    farm.assignVip(network.of(next));
     long without = (System.nanoTime() - began) / 1_000_000;
 
-    long moved = L4Farm.moved(before, ask());
+    long moved = L4Farm.countMovedClients(before, requestFromAllClients());
 
     log.info("{} of {} moved, {} ms without a balancer", moved, clients.size(), without);
     assertThat(moved).isZero();
@@ -239,9 +245,9 @@ class NftFarmTest {
   }
 
   /** In another order each time: who takes turns would have the same backend again by chance. */
-  private Map<String, String> ask() throws IOException {
+  private Map<String, String> requestFromAllClients() throws IOException {
     List<String> shuffled = new ArrayList<>(clients);
     Collections.shuffle(shuffled, random);
-    return farm.ask(shuffled);
+    return farm.queryBackends(shuffled);
   }
 }

@@ -16,12 +16,12 @@ public final class NamesDaemon {
     Services.add(
         settings -> {
           Path data = settings.node().dataDirectory();
-          return Optional.of(new Names(made(data.resolveSibling("names"))));
+          return Optional.of(new ReplicatedNameSet(createDirectory(data.resolveSibling("names"))));
         });
     LinesDaemon.main(args);
   }
 
-  private static Path made(Path directory) {
+  private static Path createDirectory(Path directory) {
     try {
       return Files.createDirectories(directory);
     } catch (IOException e) {

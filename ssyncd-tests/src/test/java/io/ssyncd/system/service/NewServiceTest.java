@@ -1,10 +1,10 @@
 package io.ssyncd.system.service;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Distribution;
-import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -22,37 +22,37 @@ class NewServiceTest {
   @TempDir Path dir;
 
   /** Ours in the place of the daemon's own, whose name becomes an argument. */
-  private static String withNames() throws Exception {
-    Path lib = Distribution.built().ssyncdctl().resolveSibling("../lib").normalize();
+  private static String pluginJavaOptions() throws Exception {
+    Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(NamesDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     return "-cp " + lib + "/*:" + tests + " " + NamesDaemon.class.getName();
   }
 
-  private Cluster cluster() throws Exception {
+  private DaemonCluster cluster() throws Exception {
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .members("lb1", "lb2", "w1")
             .witness("w1")
-            .environment("SSYNCD_JAVA_OPTS", withNames());
+            .environment("SSYNCD_JAVA_OPTS", pluginJavaOptions());
     for (String member : List.of("lb1", "lb2", "w1")) {
       Path lines = Files.createDirectories(dir.resolve("lines-" + member));
-      spec.lineOf(member, "custom { enabled = true, directory = \"" + lines + "\" }");
+      spec.addMemberConfigLine(member, "custom { enabled = true, directory = \"" + lines + "\" }");
     }
     return spec.build();
   }
 
   /** Nobody reads it half. */
-  private static void add(Member by, String name) throws IOException {
+  private static void add(DaemonMember by, String name) throws IOException {
     Path whole = Files.writeString(file(by, "new"), name);
     Files.move(whole, file(by, "add"), StandardCopyOption.ATOMIC_MOVE);
   }
 
-  private static Path file(Member of, String name) {
+  private static Path file(DaemonMember of, String name) {
     return of.directory().resolve("names").resolve(name);
   }
 
-  private static String text(Member of, String name) {
+  private static String text(DaemonMember of, String name) {
     try {
       return Files.exists(file(of, name)) ? Files.readString(file(of, name)) : "";
     } catch (IOException e) {
@@ -60,16 +60,16 @@ class NewServiceTest {
     }
   }
 
-  private static void awaitAll(Cluster cluster, String file, String text) {
+  private static void awaitAll(DaemonCluster cluster, String file, String text) {
     cluster.awaitThat(
         file + " is " + text + " on all members",
         () -> cluster.members().stream().allMatch(member -> text(member, file).equals(text)));
   }
 
   @Test
-  void aStateMachineOfItsOwnIsTheSameOnAllMembersAndSurvivesSnapshotAndRestart() throws Exception {
-    try (Cluster cluster = cluster()) {
-      Member leader = cluster.start().awaitLeader();
+  void pluginStateMachineReplicatesAndSurvivesSnapshotAndRestart() throws Exception {
+    try (DaemonCluster cluster = cluster()) {
+      DaemonMember leader = cluster.start().awaitLeader();
       cluster.awaitThat("it knows who leads", () -> !text(leader, "leads").isEmpty());
       add(leader, "anna");
       awaitAll(cluster, "all", "[anna]");
@@ -77,18 +77,18 @@ class NewServiceTest {
       Files.writeString(dir.resolve("lines-" + leader.name()).resolve("cellar"), "bob 10.0.0.2\n");
       cluster.awaitCount("custom", "cellar", 1);
       // A purge has every member take a snapshot.
-      leader.ctl("purge", "--key", "bob", "--yes").ok();
+      leader.runCtl("purge", "--key", "bob", "--yes").assertSuccess();
       awaitAll(cluster, "snapshots", "[anna]");
 
       cluster.killAll();
-      for (Member member : cluster.members()) {
+      for (DaemonMember member : cluster.members()) {
         Files.delete(file(member, "all"));
       }
       cluster.start().awaitLeader();
       awaitAll(cluster, "all", "[anna]");
       add(cluster.followers().get(0), "bert");
       awaitAll(cluster, "all", "[anna, bert]");
-      cluster.awaitThat("the digests agree", () -> leader.ctl("digest").exit() == 0);
+      cluster.awaitThat("the digests agree", () -> leader.runCtl("digest").exit() == 0);
     }
   }
 }

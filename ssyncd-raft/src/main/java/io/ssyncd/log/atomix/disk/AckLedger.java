@@ -61,7 +61,7 @@ public final class AckLedger implements AutoCloseable {
   }
 
   /** Returns whether the log was synced to disk up to the acknowledged index. */
-  public synchronized boolean durable() {
+  public synchronized boolean isDurable() {
     return durable;
   }
 
@@ -71,7 +71,8 @@ public final class AckLedger implements AutoCloseable {
    * @param durably whether the log is synced up to that index, in which case this file is synced
    *     too
    */
-  public synchronized void raise(long toTerm, long toIndex, boolean durably) throws IOException {
+  public synchronized void raiseIndex(long toTerm, long toIndex, boolean durably)
+      throws IOException {
     if (toIndex > index || (durably && !durable && toIndex == index)) {
       write(
           toTerm,
@@ -84,7 +85,7 @@ public final class AckLedger implements AutoCloseable {
   /**
    * Lowers the acknowledged index and syncs it to disk. Must be called before the log is truncated.
    */
-  public synchronized void lower(long toIndex) throws IOException {
+  public synchronized void lowerIndex(long toIndex) throws IOException {
     if (toIndex < index) {
       write(term, toIndex, durable, SlotFile.Durability.SYNCED);
     }

@@ -10,9 +10,9 @@ import java.nio.file.Path;
  * the disk is full, because a leader with a full disk hangs without giving up leadership.
  *
  * @param directory the log directory
- * @param leastBytes the free space below which a member stops or refuses to start
+ * @param minFreeBytes the free space below which a member stops or refuses to start
  */
-public record FreeSpace(Path directory, long leastBytes) {
+public record FreeSpace(Path directory, long minFreeBytes) {
   private static final long MIB = 1024 * 1024;
 
   /** The level of free disk space relative to the required minimum. */
@@ -29,30 +29,30 @@ public record FreeSpace(Path directory, long leastBytes) {
    *
    * @param bytes the free space available to this user
    */
-  public record Look(State state, long bytes) {}
+  public record Measurement(State state, long bytes) {}
 
   /** Queries the free space. The call may be slow on a network file system. */
-  public Look look() throws IOException {
+  public Measurement measure() throws IOException {
     // Avoid FileStore, which needs the mount point in /proc/mounts and therefore fails in a chroot.
     // This method returns 0 on errors.
     long bytes = directory.toFile().getUsableSpace();
     if (bytes == 0 && !Files.isDirectory(directory)) {
       throw new NotDirectoryException(directory.toString());
     }
-    return new Look(state(bytes), bytes);
+    return new Measurement(classify(bytes), bytes);
   }
 
-  private State state(long bytes) {
-    if (bytes < leastBytes) {
+  private State classify(long bytes) {
+    if (bytes < minFreeBytes) {
       return State.GONE;
     }
-    return bytes / 2 < leastBytes ? State.LOW : State.ENOUGH;
+    return bytes / 2 < minFreeBytes ? State.LOW : State.ENOUGH;
   }
 
   /** Describes the free space and the required minimum for an operator. */
-  public String text(long bytes) {
+  public String describe(long bytes) {
     return String.format(
         "the disk of %s has %d MiB free, and the required minimum (cluster.min-free) is %d MiB",
-        directory, bytes / MIB, (leastBytes + MIB - 1) / MIB);
+        directory, bytes / MIB, (minFreeBytes + MIB - 1) / MIB);
   }
 }

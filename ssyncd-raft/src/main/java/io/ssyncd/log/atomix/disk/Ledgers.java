@@ -25,13 +25,13 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
    * @throws LogRefusedException if a file is corrupt, or is missing although a log exists
    */
   public static Ledgers open(Path directory) throws LogRefusedException {
-    requireUnlessNew(directory, VoteLedger.FILE);
-    requireUnlessNew(directory, AckLedger.FILE);
+    requireFileIfLogExists(directory, VoteLedger.FILE);
+    requireFileIfLogExists(directory, AckLedger.FILE);
     VoteLedger votes = VoteLedger.open(directory);
     try {
       return new Ledgers(votes, AckLedger.open(directory));
     } catch (LogRefusedException e) {
-      quietly(votes);
+      closeQuietly(votes);
       throw e;
     }
   }
@@ -40,14 +40,15 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
    * Throws if the named file is missing although log segments exist. The file is created before the
    * log, so it must have been lost.
    */
-  private static void requireUnlessNew(Path directory, String name) throws LogRefusedException {
+  private static void requireFileIfLogExists(Path directory, String name)
+      throws LogRefusedException {
     try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
       if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {
         throw new LogRefusedException(
             directory.resolve(name)
                 + " is missing although a Raft log exists. This member cannot start without the"
                 + " record of its votes and acknowledgements. "
-                + Rejoin.text(directory));
+                + RejoinInstructions.forDirectory(directory));
       }
     } catch (IOException e) {
       throw new LogRefusedException(
@@ -56,17 +57,17 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
   }
 
   /** Returns the highest term in which this member voted or acknowledged an entry. */
-  public long term() {
+  public long highestTerm() {
     return Math.max(votes.term(), acks.term());
   }
 
   @Override
   public void close() {
-    quietly(votes);
-    quietly(acks);
+    closeQuietly(votes);
+    closeQuietly(acks);
   }
 
-  private static void quietly(AutoCloseable ledger) {
+  private static void closeQuietly(AutoCloseable ledger) {
     try {
       ledger.close();
     } catch (Exception e) {

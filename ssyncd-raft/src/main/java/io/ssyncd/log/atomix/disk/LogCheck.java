@@ -34,71 +34,72 @@ public final class LogCheck {
   /**
    * Verifies the log, and deletes unusable segments that hold no acknowledged entry.
    *
-   * @param snapshot the latest snapshot's index, or 0 without a snapshot
+   * @param snapshotIndex the latest snapshot's index, or 0 without a snapshot
    * @return the last index of the log
    * @throws LogRefusedException if a durably acknowledged entry or a required snapshot is missing
    */
-  public long check(Ledgers ledgers, long snapshot) throws LogRefusedException {
+  public long verifyAndRecover(Ledgers ledgers, long snapshotIndex) throws LogRefusedException {
     AckLedger acks = ledgers.acks();
     try {
-      FoundLog found = FoundLog.read(directory, prefix, maxEntryBytes, snapshot);
-      if (found.lastIndex() < acks.index()) {
-        missing(found, acks);
+      LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
+      if (scan.lastIndex() < acks.index()) {
+        handleLostEntries(scan, acks);
       }
-      if (found.firstIndex() > snapshot + 1) {
+      if (scan.firstIndex() > snapshotIndex + 1) {
         throw new LogRefusedException(
             String.format(
                 "The Raft log in %s begins at index %d, but %s. A snapshot is missing or was not"
                     + " marked as complete. %s",
                 directory,
-                found.firstIndex(),
-                snapshot == 0
+                scan.firstIndex(),
+                snapshotIndex == 0
                     ? "no snapshot covers the earlier entries"
-                    : "the newest snapshot ends at index " + snapshot,
-                Rejoin.text(directory)));
+                    : "the newest snapshot ends at index " + snapshotIndex,
+                RejoinInstructions.forDirectory(directory)));
       }
-      if (found.lastIndex() > 0 || ledgers.term() > 0) {
-        MetaFile.check(directory.resolve(prefix + ".meta"), ledgers.term());
+      if (scan.lastIndex() > 0 || ledgers.highestTerm() > 0) {
+        MetaFile.check(directory.resolve(prefix + ".meta"), ledgers.highestTerm());
       }
-      if (found.damage() != null) {
+      if (scan.damage() != null) {
         log.warn(
             "The Raft log in {} has an incomplete write after index {}. Truncating the log there,"
                 + " which loses no acknowledged entry. Details: {}.",
             directory,
-            found.lastIndex(),
-            found.damage());
-        delete(found.beyond());
+            scan.lastIndex(),
+            scan.damage());
+        delete(scan.segmentsAfterDamage());
       }
       // Delete the segments left by an interrupted compaction. Atomix would otherwise treat the
       // valid segments after the gap as corrupt.
-      delete(found.replaced());
-      return found.lastIndex();
+      delete(scan.obsoleteSegments());
+      return scan.lastIndex();
     } catch (IOException e) {
       throw new LogRefusedException("Cannot read the Raft log in " + directory + ": " + e, e);
     }
   }
 
-  private void missing(FoundLog found, AckLedger acks) throws LogRefusedException, IOException {
-    String what =
+  private void handleLostEntries(LogScanResult scan, AckLedger acks)
+      throws LogRefusedException, IOException {
+    String problem =
         String.format(
             "The Raft log in %s is readable only up to index %d, but this member has acknowledged"
                 + " index %d of term %d%s",
             directory,
-            found.lastIndex(),
+            scan.lastIndex(),
             acks.index(),
             acks.term(),
-            found.damage() == null ? "" : " (" + found.damage() + ")");
-    if (acks.durable()) {
+            scan.damage() == null ? "" : " (" + scan.damage() + ")");
+    if (acks.isDurable()) {
       throw new LogRefusedException(
-          what
+          problem
               + ". The disk has lost data that other members rely on, so check the disk first. "
-              + Rejoin.text(directory));
+              + RejoinInstructions.forDirectory(directory));
     }
     log.warn(
         "{}. This member starts anyway, because with cluster.durability = os a power failure can"
             + " lose the latest log entries.",
-        what);
-    acks.lower(found.lastIndex());
+        problem);
+    acks.lowerIndex(scan.lastIndex());
   }
 
   private void delete(List<Path> files) throws IOException {

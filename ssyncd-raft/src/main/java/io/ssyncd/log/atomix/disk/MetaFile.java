@@ -18,9 +18,9 @@ import org.slf4j.LoggerFactory;
  */
 final class MetaFile {
   /** Elections cannot realistically reach a higher term, so a higher value indicates corruption. */
-  private static final long MOST_TERM = 1L << 48;
+  private static final long MAX_PLAUSIBLE_TERM = 1L << 48;
 
-  private static final int NAME_AT = Long.BYTES + 1 + Short.BYTES;
+  private static final int NAME_OFFSET = Long.BYTES + 1 + Short.BYTES;
   private static final int MAX_BYTES = 64 * 1024;
   private static final Logger log = LoggerFactory.getLogger(MetaFile.class);
 
@@ -29,10 +29,10 @@ final class MetaFile {
   /**
    * Validates the metadata file of a member that has a Raft log.
    *
-   * @param leastTerm the highest term in which this member voted or acknowledged an entry
+   * @param minTerm the highest term in which this member voted or acknowledged an entry
    * @throws LogRefusedException if the file is corrupt
    */
-  static void check(Path file, long leastTerm) throws LogRefusedException {
+  static void check(Path file, long minTerm) throws LogRefusedException {
     try {
       if (Files.notExists(file)) {
         log.warn(
@@ -44,7 +44,7 @@ final class MetaFile {
       String problem =
           Files.size(file) > MAX_BYTES
               ? "the file is too large (" + Files.size(file) + " bytes)"
-              : problem(ByteBuffer.wrap(Files.readAllBytes(file)), leastTerm);
+              : findProblem(ByteBuffer.wrap(Files.readAllBytes(file)), minTerm);
       if (problem != null) {
         throw new LogRefusedException(
             String.format(
@@ -57,27 +57,27 @@ final class MetaFile {
     }
   }
 
-  private static @Nullable String problem(ByteBuffer bytes, long leastTerm) {
+  private static @Nullable String findProblem(ByteBuffer bytes, long minTerm) {
     if (bytes.remaining() <= Long.BYTES) {
       return "the file is truncated after " + bytes.remaining() + " bytes";
     }
     long term = bytes.getLong(0);
-    if (term < leastTerm || term > MOST_TERM) {
-      return "the stored term is " + term + ", but must be at least " + leastTerm;
+    if (term < minTerm || term > MAX_PLAUSIBLE_TERM) {
+      return "the stored term is " + term + ", but must be at least " + minTerm;
     }
     int voted = bytes.get(Long.BYTES);
     if (voted == 0) {
       return null;
     }
-    if (voted != 1 || bytes.limit() < NAME_AT) {
+    if (voted != 1 || bytes.limit() < NAME_OFFSET) {
       return "the stored vote is unreadable";
     }
     int length = Short.toUnsignedInt(bytes.getShort(Long.BYTES + 1));
-    if (length == 0 || length > bytes.limit() - NAME_AT) {
+    if (length == 0 || length > bytes.limit() - NAME_OFFSET) {
       return "the member name in the stored vote has an invalid length of " + length + " bytes";
     }
     for (int i = 0; i < length; i++) {
-      if (bytes.get(NAME_AT + i) < ' ') {
+      if (bytes.get(NAME_OFFSET + i) < ' ') {
         return "the stored vote has an invalid member name";
       }
     }

@@ -22,11 +22,11 @@ import org.jspecify.annotations.Nullable;
  * @param firstIndex the index of the first entry, or of the next entry in an empty segment; 0 if
  *     the header is corrupt
  * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none
- * @param endsAt the offset of the byte after that entry
+ * @param endOffset the offset of the byte after that entry
  * @param problem a description of the corruption at that offset, or null if there is none
  */
 record SegmentFile(
-    Path path, long firstIndex, long lastIndex, long endsAt, @Nullable String problem) {
+    Path path, long firstIndex, long lastIndex, long endOffset, @Nullable String problem) {
   static final int HEADER_BYTES = 64;
 
   /** The size of the length and checksum fields that precede each entry's payload. */
@@ -47,18 +47,18 @@ record SegmentFile(
         new DataInputStream(new BufferedInputStream(Files.newInputStream(path), BUFFER_BYTES))) {
       long first;
       try {
-        first = header(in, id, Files.size(path));
+        first = readHeader(in, id, Files.size(path));
       } catch (EOFException e) {
-        return damaged(
+        return withDamagedHeader(
             path, "the segment header is truncated after " + Files.size(path) + " bytes");
       } catch (DamagedHeaderException e) {
-        return damaged(path, String.valueOf(e.getMessage()));
+        return withDamagedHeader(path, String.valueOf(e.getMessage()));
       }
-      return entries(path, in, first, maxEntryBytes);
+      return scanEntries(path, in, first, maxEntryBytes);
     }
   }
 
-  private static SegmentFile damaged(Path path, String problem) {
+  private static SegmentFile withDamagedHeader(Path path, String problem) {
     return new SegmentFile(path, 0, -1, 0, problem);
   }
 
@@ -70,7 +70,7 @@ record SegmentFile(
     }
   }
 
-  private static long header(DataInputStream in, long id, long fileBytes)
+  private static long readHeader(DataInputStream in, long id, long fileBytes)
       throws IOException, DamagedHeaderException {
     int version = in.readInt();
     long foundId = in.readLong();
@@ -87,45 +87,49 @@ record SegmentFile(
     return first;
   }
 
-  private static SegmentFile entries(Path path, DataInputStream in, long first, int maxEntryBytes)
-      throws IOException {
+  private static SegmentFile scanEntries(
+      Path path, DataInputStream in, long first, int maxEntryBytes) throws IOException {
     long index = first - 1;
-    long at = HEADER_BYTES;
+    long offset = HEADER_BYTES;
     byte[] entry = new byte[maxEntryBytes];
     try {
       while (true) {
         int length = in.readInt();
         int expected = in.readInt();
         if (length == 0) {
-          return new SegmentFile(path, first, index, at, null);
+          return new SegmentFile(path, first, index, offset, null);
         }
         if (length < 0 || length > maxEntryBytes) {
           return new SegmentFile(
               path,
               first,
               index,
-              at,
-              "the log entry at byte " + at + " has an invalid length of " + length + " bytes");
+              offset,
+              "the log entry at byte " + offset + " has an invalid length of " + length + " bytes");
         }
         in.readFully(entry, 0, length);
         CRC32 checksum = new CRC32();
         checksum.update(entry, 0, length);
         if ((int) checksum.getValue() != expected) {
           return new SegmentFile(
-              path, first, index, at, "the log entry at byte " + at + " has a wrong checksum");
+              path,
+              first,
+              index,
+              offset,
+              "the log entry at byte " + offset + " has a wrong checksum");
         }
-        at += ENTRY_HEADER_BYTES + length;
+        offset += ENTRY_HEADER_BYTES + length;
         index++;
       }
     } catch (EOFException e) {
       // The segment is either full or truncated. The startup check detects lost entries by
       // comparing with the acknowledged index.
-      return new SegmentFile(path, first, index, at, null);
+      return new SegmentFile(path, first, index, offset, null);
     }
   }
 
   /** Returns whether the segment's header is corrupt, so that no entry can be read. */
-  boolean unreadable() {
+  boolean isUnreadable() {
     return firstIndex == 0;
   }
 }

@@ -23,11 +23,12 @@ public final class SegmentFiles {
    */
   public static NavigableMap<Long, Path> list(Path directory, String prefix) throws IOException {
     NavigableMap<Long, Path> files = new TreeMap<>();
-    String begin = prefix + "-";
-    try (DirectoryStream<Path> all = Files.newDirectoryStream(directory, begin + "*" + SUFFIX)) {
+    String namePrefix = prefix + "-";
+    try (DirectoryStream<Path> all =
+        Files.newDirectoryStream(directory, namePrefix + "*" + SUFFIX)) {
       for (Path file : all) {
         String name = String.valueOf(file.getFileName());
-        String number = name.substring(begin.length(), name.length() - SUFFIX.length());
+        String number = name.substring(namePrefix.length(), name.length() - SUFFIX.length());
         if (number.matches("\\d{1,18}")) {
           files.put(Long.valueOf(number), file);
         }

@@ -61,14 +61,14 @@ public final class SlotFile implements AutoCloseable {
       }
       FileChannel channel =
           FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
-      Slot newest = newest(file, channel);
+      Slot newest = readNewestSlot(file, channel);
       if (newest == null) {
         channel.close();
         throw new LogRefusedException(
             file
                 + " is damaged: both copies of its contents are unreadable. This member cannot"
                 + " start without the record of its votes and acknowledgements. "
-                + Rejoin.text(directoryOf(file)));
+                + RejoinInstructions.forDirectory(directoryOf(file)));
       }
       return new SlotFile(file, channel, newest);
     } catch (IOException e) {
@@ -92,27 +92,27 @@ public final class SlotFile implements AutoCloseable {
     return parent == null ? file : parent;
   }
 
-  private static @Nullable Slot newest(Path file, FileChannel channel) throws IOException {
-    Slot first = read(channel, 0);
-    Slot second = read(channel, SLOT_BYTES);
+  private static @Nullable Slot readNewestSlot(Path file, FileChannel channel) throws IOException {
+    Slot first = readSlot(channel, 0);
+    Slot second = readSlot(channel, SLOT_BYTES);
     if (first == null || second == null) {
-      Slot left = first == null ? second : first;
+      Slot validSlot = first == null ? second : first;
       // One invalid slot is normal at sequence 1, because the second slot is empty until the second
       // write.
-      if (left != null && left.sequence != 1) {
+      if (validSlot != null && validSlot.sequence != 1) {
         log.warn(
             "The file {} holds two copies of this member's Raft vote or last acknowledged log"
                 + " entry. One copy is unreadable, so ssyncd uses the other.",
             file);
       }
-      return left;
+      return validSlot;
     }
     return first.sequence > second.sequence ? first : second;
   }
 
-  private static @Nullable Slot read(FileChannel channel, int at) throws IOException {
+  private static @Nullable Slot readSlot(FileChannel channel, int offset) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + MAX_BYTES + Integer.BYTES);
-    while (bytes.hasRemaining() && channel.read(bytes, at + bytes.position()) > 0) {
+    while (bytes.hasRemaining() && channel.read(bytes, offset + bytes.position()) > 0) {
       // Keep reading until the buffer is full or the file ends.
     }
     bytes.flip();
@@ -148,9 +148,9 @@ public final class SlotFile implements AutoCloseable {
     return (int) checksum.getValue();
   }
 
-  private static void writeFully(FileChannel channel, ByteBuffer bytes, long at)
+  private static void writeFully(FileChannel channel, ByteBuffer bytes, long offset)
       throws IOException {
-    long position = at;
+    long position = offset;
     while (bytes.hasRemaining()) {
       position += channel.write(bytes, position);
     }

@@ -52,7 +52,7 @@ public final class VoteLedger implements AutoCloseable {
    * Returns the candidate that this member voted for in the term, or null if the last stored vote
    * is not from that term.
    */
-  public synchronized @Nullable String vote(long inTerm) {
+  public synchronized @Nullable String votedFor(long inTerm) {
     return inTerm == term && !candidate.isEmpty() ? candidate : null;
   }
 
@@ -63,7 +63,7 @@ public final class VoteLedger implements AutoCloseable {
    *     for another candidate in this term or voted in a later term
    * @throws IOException if the write fails, in which case the vote must also be refused
    */
-  public synchronized boolean cast(long inTerm, String forCandidate) throws IOException {
+  public synchronized boolean tryRecordVote(long inTerm, String forCandidate) throws IOException {
     if (inTerm == term && forCandidate.equals(candidate)) {
       return true;
     }

@@ -14,7 +14,7 @@ final class Channels {
    * Returns the remote IP address, or null if it is unavailable because the connection has already
    * closed.
    */
-  static @Nullable InetAddress address(Channel channel) {
+  static @Nullable InetAddress remoteAddress(Channel channel) {
     return channel.remoteAddress() instanceof InetSocketAddress remote ? remote.getAddress() : null;
   }
 

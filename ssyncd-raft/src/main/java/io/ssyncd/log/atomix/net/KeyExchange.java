@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>Server, kind 2 (nonce): {@code nonce(32)}
  *   <li>Client, kind 3 (proof): the 32-byte HMAC-SHA256 of "ssyncd: I connect", the cluster, both
  *       member names and both nonces
- *   <li>Server, kind 3 (proof): the same with "ssyncd: I accept", followed by the {@link Welcome}
+ *   <li>Server, kind 3 (proof): the same with "ssyncd: I accept", followed by the {@link
+ *       HandshakeResponse}
  * </ul>
  *
  * <p>The client proves first, so an unauthenticated client gets no material for guessing the key
@@ -31,40 +32,40 @@ final class KeyExchange {
   private static final byte HELLO = 1;
   private static final byte NONCE = 2;
   private static final byte PROOF = 3;
-  private static final String CONNECTS = "ssyncd: I connect";
-  private static final String ACCEPTS = "ssyncd: I accept";
+  private static final String CLIENT_PROOF_LABEL = "ssyncd: I connect";
+  private static final String SERVER_PROOF_LABEL = "ssyncd: I accept";
   private static final SecureRandom RANDOM = new SecureRandom();
 
   private KeyExchange() {}
 
   /** Returns whether a message, without its length field, belongs to the shared-key handshake. */
-  static boolean isOne(ByteBuf in) {
+  static boolean isKeyExchangeMessage(ByteBuf in) {
     return in.readableBytes() >= 5
-        && in.getInt(in.readerIndex()) == Hello.MAGIC
+        && in.getInt(in.readerIndex()) == HandshakeRequest.MAGIC
         && in.getByte(in.readerIndex() + 4) == VERSION;
   }
 
-  private static byte[] draw() {
+  private static byte[] newNonce() {
     byte[] nonce = new byte[NONCE_BYTES];
     RANDOM.nextBytes(nonce);
     return nonce;
   }
 
-  private static ByteBuf begin(ByteBufAllocator allocator, byte kind) {
-    ByteBuf out = allocator.buffer(Hello.MAX_BYTES + 2);
-    return out.writeShort(0).writeInt(Hello.MAGIC).writeByte(VERSION).writeByte(kind);
+  private static ByteBuf startMessage(ByteBufAllocator allocator, byte kind) {
+    ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
+    return out.writeShort(0).writeInt(HandshakeRequest.MAGIC).writeByte(VERSION).writeByte(kind);
   }
 
-  private static ByteBuf end(ByteBuf out) {
+  private static ByteBuf finishMessage(ByteBuf out) {
     return out.setShort(0, out.writerIndex() - 2);
   }
 
-  private static ByteBuf message(ByteBufAllocator allocator, byte kind, byte[] content) {
-    return end(begin(allocator, kind).writeBytes(content));
+  private static ByteBuf encodeMessage(ByteBufAllocator allocator, byte kind, byte[] content) {
+    return finishMessage(startMessage(allocator, kind).writeBytes(content));
   }
 
-  private static void expect(ByteBuf in, byte kind) {
-    if (!isOne(in) || in.readableBytes() < 6) {
+  private static void requireMessageType(ByteBuf in, byte kind) {
+    if (!isKeyExchangeMessage(in) || in.readableBytes() < 6) {
       throw new IllegalArgumentException("the message is not a shared-key handshake");
     }
     in.skipBytes(5);
@@ -75,7 +76,7 @@ final class KeyExchange {
     }
   }
 
-  private static byte[] last(ByteBuf in, int length) {
+  private static byte[] readFinalField(ByteBuf in, int length) {
     if (in.readableBytes() != length) {
       throw new IllegalArgumentException(
           "the shared-key handshake ends with "
@@ -88,36 +89,36 @@ final class KeyExchange {
     return bytes;
   }
 
-  private static byte[] prove(
-      SharedKey key, String who, Hello hello, byte[] connects, byte[] accepts) {
+  private static byte[] computeProof(
+      SharedKey key, String label, HandshakeRequest hello, byte[] clientNonce, byte[] serverNonce) {
     return key.proof(
-        SharedKey.part(who),
+        SharedKey.part(label),
         SharedKey.part(hello.cluster()),
         SharedKey.part(hello.from()),
         SharedKey.part(hello.to()),
-        connects,
-        accepts);
+        clientNonce,
+        serverNonce);
   }
 
   /** The connecting side of the shared-key handshake. Not thread-safe. */
-  static final class Connecting {
+  static final class ClientSide {
     private final SharedKey key;
-    private final Hello hello;
-    private final byte[] mine = draw();
-    private byte @Nullable [] theirs;
-    private boolean proved;
+    private final HandshakeRequest hello;
+    private final byte[] ownNonce = newNonce();
+    private byte @Nullable [] peerNonce;
+    private boolean peerAuthenticated;
 
-    Connecting(SharedKey key, Hello hello) {
+    ClientSide(SharedKey key, HandshakeRequest hello) {
       this.key = key;
       this.hello = hello;
     }
 
-    ByteBuf hello(ByteBufAllocator allocator) {
-      ByteBuf out = begin(allocator, HELLO);
-      Hello.writeText(out, hello.cluster());
-      Hello.writeText(out, hello.from());
-      Hello.writeText(out, hello.to());
-      return end(out.writeBytes(mine));
+    ByteBuf encodeHello(ByteBufAllocator allocator) {
+      ByteBuf out = startMessage(allocator, HELLO);
+      HandshakeRequest.writeText(out, hello.cluster());
+      HandshakeRequest.writeText(out, hello.from());
+      HandshakeRequest.writeText(out, hello.to());
+      return finishMessage(out.writeBytes(ownNonce));
     }
 
     /**
@@ -126,62 +127,73 @@ final class KeyExchange {
      * @return the next message to send, or null if there is none
      * @throws IllegalArgumentException if the message is malformed or out of sequence
      */
-    @Nullable ByteBuf answered(ByteBuf in, ByteBufAllocator allocator) {
-      byte[] nonce = theirs;
+    @Nullable ByteBuf handleResponse(ByteBuf in, ByteBufAllocator allocator) {
+      byte[] nonce = peerNonce;
       if (nonce == null) {
-        expect(in, NONCE);
-        byte[] drawn = last(in, NONCE_BYTES);
-        theirs = drawn;
-        return message(allocator, PROOF, prove(key, CONNECTS, hello, mine, drawn));
+        requireMessageType(in, NONCE);
+        byte[] receivedNonce = readFinalField(in, NONCE_BYTES);
+        peerNonce = receivedNonce;
+        return encodeMessage(
+            allocator,
+            PROOF,
+            computeProof(key, CLIENT_PROOF_LABEL, hello, ownNonce, receivedNonce));
       }
-      expect(in, PROOF);
-      byte[] shown = last(in, SharedKey.PROOF_BYTES);
-      proved = MessageDigest.isEqual(shown, prove(key, ACCEPTS, hello, mine, nonce));
+      requireMessageType(in, PROOF);
+      byte[] receivedProof = readFinalField(in, SharedKey.PROOF_BYTES);
+      peerAuthenticated =
+          MessageDigest.isEqual(
+              receivedProof, computeProof(key, SERVER_PROOF_LABEL, hello, ownNonce, nonce));
       return null;
     }
 
     /** Returns whether the peer has proved that it has the shared key. */
-    boolean proved() {
-      return proved;
+    boolean isPeerAuthenticated() {
+      return peerAuthenticated;
     }
   }
 
   /** The accepting side of the shared-key handshake. Not thread-safe. */
-  static final class Accepting {
+  static final class ServerSide {
     private final SharedKey key;
-    private final Hello hello;
-    private final byte[] theirs;
-    private final byte[] mine = draw();
+    private final HandshakeRequest hello;
+    private final byte[] peerNonce;
+    private final byte[] ownNonce = newNonce();
 
     /**
      * Parses the client's first handshake message.
      *
      * @throws IllegalArgumentException if the message is malformed
      */
-    Accepting(SharedKey key, ByteBuf in) {
+    ServerSide(SharedKey key, ByteBuf in) {
       this.key = key;
-      expect(in, HELLO);
-      this.hello = new Hello(Hello.readText(in), Hello.readText(in), Hello.readText(in));
-      this.theirs = last(in, NONCE_BYTES);
+      requireMessageType(in, HELLO);
+      this.hello =
+          new HandshakeRequest(
+              HandshakeRequest.readText(in),
+              HandshakeRequest.readText(in),
+              HandshakeRequest.readText(in));
+      this.peerNonce = readFinalField(in, NONCE_BYTES);
     }
 
-    Hello hello() {
+    HandshakeRequest hello() {
       return hello;
     }
 
-    ByteBuf nonce(ByteBufAllocator allocator) {
-      return message(allocator, NONCE, mine);
+    ByteBuf encodeNonce(ByteBufAllocator allocator) {
+      return encodeMessage(allocator, NONCE, ownNonce);
     }
 
     /** Returns whether the message contains a valid proof that the client has the shared key. */
-    boolean proves(ByteBuf in) {
-      expect(in, PROOF);
-      byte[] shown = last(in, SharedKey.PROOF_BYTES);
-      return MessageDigest.isEqual(shown, prove(key, CONNECTS, hello, theirs, mine));
+    boolean verifyProof(ByteBuf in) {
+      requireMessageType(in, PROOF);
+      byte[] receivedProof = readFinalField(in, SharedKey.PROOF_BYTES);
+      return MessageDigest.isEqual(
+          receivedProof, computeProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));
     }
 
-    ByteBuf proof(ByteBufAllocator allocator) {
-      return message(allocator, PROOF, prove(key, ACCEPTS, hello, theirs, mine));
+    ByteBuf encodeProof(ByteBufAllocator allocator) {
+      return encodeMessage(
+          allocator, PROOF, computeProof(key, SERVER_PROOF_LABEL, hello, peerNonce, ownNonce));
     }
   }
 }

@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.LongAdder;
 /** Counts rejected connections, timeouts and other transport events for metrics. */
 public final class NetCounters {
   /** Incoming connections that were rejected or dropped before their handshake completed. */
-  final LongAdder strangers = new LongAdder();
+  final LongAdder rejectedHandshakes = new LongAdder();
 
   /** Connections rejected because their source address is not allowed. */
   final LongAdder notAllowed = new LongAdder();
@@ -19,7 +19,7 @@ public final class NetCounters {
   final LongAdder tooManyConnections = new LongAdder();
 
   /** Messages that were not sent because the request queue or the send buffer was full. */
-  final LongAdder fullLinks = new LongAdder();
+  final LongAdder droppedMessages = new LongAdder();
 
   /** Requests that timed out without a response. */
   final LongAdder timeouts = new LongAdder();
@@ -37,7 +37,7 @@ public final class NetCounters {
   final LongAdder wrongKeys = new LongAdder();
 
   /** Connections rejected because only one side used TLS. */
-  final LongAdder mixedTransports = new LongAdder();
+  final LongAdder tlsMismatches = new LongAdder();
 
   /**
    * Established connections closed because the peer's certificate expired or its CA is no longer
@@ -54,17 +54,17 @@ public final class NetCounters {
   /** Returns the current counter values by metric name. */
   public Map<String, Long> snapshot() {
     Map<String, Long> counts = new LinkedHashMap<>();
-    counts.put("strangers", strangers.sum());
+    counts.put("strangers", rejectedHandshakes.sum());
     counts.put("not_allowed", notAllowed.sum());
     counts.put("bad_frames", badFrames.sum());
     counts.put("too_many_connections", tooManyConnections.sum());
-    counts.put("full_links", fullLinks.sum());
+    counts.put("full_links", droppedMessages.sum());
     counts.put("timeouts", timeouts.sum());
     counts.put("connects", connects.sum());
     counts.put("tls_failures", tlsFailures.sum());
     counts.put("wrong_names", wrongNames.sum());
     counts.put("wrong_keys", wrongKeys.sum());
-    counts.put("mixed_transports", mixedTransports.sum());
+    counts.put("mixed_transports", tlsMismatches.sum());
     counts.put("outdated_certificates", outdatedCertificates.sum());
     counts.put("tls_renewals", tlsRenewals.sum());
     counts.put("tls_renewal_failures", tlsRenewalFailures.sum());

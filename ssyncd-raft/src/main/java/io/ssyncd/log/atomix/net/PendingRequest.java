@@ -7,15 +7,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * A request that is waiting for its response.
  *
  * @param frame the request frame
- * @param sentAt the {@link System#nanoTime} at which the request was submitted
- * @param deadline the {@link System#nanoTime} at which the request times out
+ * @param sentAtNanos the {@link System#nanoTime} at which the request was submitted
+ * @param deadlineNanos the {@link System#nanoTime} at which the request times out
  * @param written prevents a double send, because the caller and a newly opened connection may both
  *     try to write the frame
- * @param answer completed by the thread that removes the request from {@link PendingRequests}
+ * @param response completed by the thread that removes the request from {@link PendingRequests}
  */
 record PendingRequest(
-    Frame frame,
-    long sentAt,
-    long deadline,
+    TransportFrame frame,
+    long sentAtNanos,
+    long deadlineNanos,
     AtomicBoolean written,
-    CompletableFuture<byte[]> answer) {}
+    CompletableFuture<byte[]> response) {}

@@ -14,13 +14,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The outstanding requests to one member, by request ID. Thread-safe. */
 final class PendingRequests {
-  private final String to;
+  private final String peerName;
   private final NetCounters counters;
   private final AtomicLong ids = new AtomicLong();
   private final Map<Long, PendingRequest> pending = new ConcurrentHashMap<>();
 
-  PendingRequests(String to, NetCounters counters) {
-    this.to = to;
+  PendingRequests(String peerName, NetCounters counters) {
+    this.peerName = peerName;
     this.counters = counters;
   }
 
@@ -32,7 +32,7 @@ final class PendingRequests {
     return pending.size();
   }
 
-  PendingRequest add(Frame frame, Duration timeout) {
+  PendingRequest add(TransportFrame frame, Duration timeout) {
     long now = System.nanoTime();
     PendingRequest request =
         new PendingRequest(
@@ -51,34 +51,34 @@ final class PendingRequests {
   }
 
   /** Fails a request if it is still pending. */
-  void fail(PendingRequest request, Throwable why) {
+  void fail(PendingRequest request, Throwable cause) {
     if (pending.remove(request.frame().id()) != null) {
-      request.answer().completeExceptionally(why);
+      request.response().completeExceptionally(cause);
     }
   }
 
-  void failAll(Function<PendingRequest, Throwable> why) {
-    pending.values().forEach(request -> fail(request, why.apply(request)));
+  void failAll(Function<PendingRequest, Throwable> cause) {
+    pending.values().forEach(request -> fail(request, cause.apply(request)));
   }
 
   /**
    * Fails the requests whose deadline has passed.
    *
-   * @param heardAt the {@link System#nanoTime} of the last frame received from the member
+   * @param lastContactNanos the {@link System#nanoTime} of the last frame received from the member
    * @return whether nothing has arrived since a failed request was sent, which suggests a dead
    *     connection
    */
-  boolean sweep(long now, long heardAt) {
-    boolean silent = false;
+  boolean failOverdue(long now, long lastContactNanos) {
+    boolean unresponsive = false;
     for (PendingRequest request : pending.values()) {
-      if (now - request.deadline() >= 0) {
+      if (now - request.deadlineNanos() >= 0) {
         counters.timeouts.increment();
-        silent |= heardAt - request.sentAt() < 0;
-        long millis = TimeUnit.NANOSECONDS.toMillis(now - request.sentAt());
+        unresponsive |= lastContactNanos - request.sentAtNanos() < 0;
+        long millis = TimeUnit.NANOSECONDS.toMillis(now - request.sentAtNanos());
         fail(
             request,
             new TimeoutException(
-                to
+                peerName
                     + " did not respond to the "
                     + request.frame().subject()
                     + " request within "
@@ -86,6 +86,6 @@ final class PendingRequests {
                     + " ms"));
       }
     }
-    return silent;
+    return unresponsive;
   }
 }

@@ -47,19 +47,19 @@ public final class Tls {
   private final TlsFiles files;
   private final MemberName self;
   private final NetCounters counters;
-  private final ExecutorService handshakes;
-  private volatile Present present;
+  private final ExecutorService handshakeExecutor;
+  private volatile ActiveContexts active;
   private volatile @Nullable String failure;
-  private volatile Optional<String> exposure;
-  private String seen;
-  private String unfit = "";
+  private volatile Optional<String> keyPermissionWarning;
+  private String processedFingerprint;
+  private String failedFingerprint = "";
 
   /**
    * The credentials and TLS contexts that are currently in use.
    *
    * @param generation incremented at each certificate reload
    */
-  private record Present(
+  private record ActiveContexts(
       Credentials credentials, SslContext server, SslContext client, long generation) {}
 
   /**
@@ -71,31 +71,32 @@ public final class Tls {
     this.files = files;
     this.self = self;
     this.counters = counters;
-    this.seen = files.fingerprint();
-    this.exposure = files.exposure();
-    this.present = open(0);
+    this.processedFingerprint = files.fingerprint();
+    this.keyPermissionWarning = files.exposure();
+    this.active = loadContexts(0);
     // Handshakes are computed on their own thread, so that they cannot delay heartbeats.
-    this.handshakes =
+    this.handshakeExecutor =
         Executors.newSingleThreadExecutor(Threads.daemonFactory("ssyncd-tls-" + self.member()));
     log.info(
         "Members authenticate each other with TLS. The certificate of {} is valid until {}.",
         self,
-        present.credentials.validUntil());
+        active.credentials.validUntil());
   }
 
-  private Present open(long generation) throws CredentialsException {
+  private ActiveContexts loadContexts(long generation) throws CredentialsException {
     Credentials credentials = Credentials.load(files, self);
     X509Certificate[] chain = credentials.chain().toArray(X509Certificate[]::new);
     try {
-      return new Present(
+      return new ActiveContexts(
           credentials,
-          common(SslContextBuilder.forServer(credentials.key(), chain), credentials)
+          applyCommonSettings(SslContextBuilder.forServer(credentials.key(), chain), credentials)
               .clientAuth(ClientAuth.REQUIRE)
               .build(),
-          common(SslContextBuilder.forClient().keyManager(credentials.key(), chain), credentials)
+          applyCommonSettings(
+                  SslContextBuilder.forClient().keyManager(credentials.key(), chain), credentials)
               .endpointIdentificationAlgorithm(
                   null) // Disable Netty 4.2's host name verification, because certificates name
-                        // members and
+              // members and
               // not hosts.
               .build(),
           generation);
@@ -111,7 +112,7 @@ public final class Tls {
    * Returns the JDK's default cipher suites with ChaCha20 first. The daemon runs without the C2
    * compiler, where AES takes five times as long.
    */
-  private static List<String> ciphers() throws SSLException {
+  private static List<String> preferredCipherSuites() throws SSLException {
     try {
       String[] all = SSLContext.getDefault().getDefaultSSLParameters().getCipherSuites();
       return Arrays.stream(all)
@@ -122,64 +123,64 @@ public final class Tls {
     }
   }
 
-  private static SslContextBuilder common(SslContextBuilder builder, Credentials credentials)
-      throws SSLException {
+  private static SslContextBuilder applyCommonSettings(
+      SslContextBuilder builder, Credentials credentials) throws SSLException {
     return builder
-        .ciphers(ciphers(), SupportedCipherSuiteFilter.INSTANCE)
+        .ciphers(preferredCipherSuites(), SupportedCipherSuiteFilter.INSTANCE)
         .sslProvider(SslProvider.JDK)
         .protocols(PROTOCOLS)
         .trustManager(credentials.trust());
   }
 
   /** Creates the TLS handler for an incoming connection. */
-  ChannelHandler server(ByteBufAllocator allocator) {
-    return present.server.newHandler(allocator, handshakes);
+  ChannelHandler newServerHandler(ByteBufAllocator allocator) {
+    return active.server.newHandler(allocator, handshakeExecutor);
   }
 
   /**
    * Creates the TLS handler for an outgoing connection. No host name is set, because the
    * certificate is checked against the member name. This also prevents TLS session resumption.
    */
-  ChannelHandler client(ByteBufAllocator allocator) {
-    return present.client.newHandler(allocator, handshakes);
+  ChannelHandler newClientHandler(ByteBufAllocator allocator) {
+    return active.client.newHandler(allocator, handshakeExecutor);
   }
 
   /** Stops the thread that computes TLS handshakes. */
   void close() {
-    handshakes.shutdownNow();
+    handshakeExecutor.shutdownNow();
   }
 
   /** Returns a counter that is incremented at each certificate reload. */
   long generation() {
-    return present.generation;
+    return active.generation;
   }
 
   /**
    * Reloads the certificate files if they have changed and are valid. Performs blocking file I/O.
    */
-  synchronized void look() {
-    exposure = files.exposure();
+  synchronized void reloadIfChanged() {
+    keyPermissionWarning = files.exposure();
     String now = files.fingerprint();
-    if (now.equals(seen)) {
+    if (now.equals(processedFingerprint)) {
       return;
     }
     try {
-      present = open(present.generation + 1);
-      seen = now;
+      active = loadContexts(active.generation + 1);
+      processedFingerprint = now;
       failure = null;
       counters.tlsRenewals.increment();
       log.info(
           "Loaded the renewed certificate of {}, which is valid until {}.",
           self,
-          present.credentials.validUntil());
+          active.credentials.validUntil());
     } catch (CredentialsException e) {
       // The certificate and key are replaced one after the other, so report a failure only if the
       // same files fail twice.
-      if (!now.equals(unfit)) {
-        unfit = now;
+      if (!now.equals(failedFingerprint)) {
+        failedFingerprint = now;
         return;
       }
-      seen = now;
+      processedFingerprint = now;
       failure = e.getMessage();
       counters.tlsRenewalFailures.increment();
       log.warn(
@@ -201,8 +202,8 @@ public final class Tls {
                   + failed
                   + "."));
     }
-    exposure.ifPresent(text -> all.add(new LogWarning("key-readable", text)));
-    present
+    keyPermissionWarning.ifPresent(text -> all.add(new LogWarning("key-readable", text)));
+    active
         .credentials
         .endsSoon(Instant.now())
         .ifPresent(text -> all.add(new LogWarning("certificate-expires", text)));
@@ -214,8 +215,8 @@ public final class Tls {
    *
    * @throws CertificateException if the certificate names no member, or a member of another cluster
    */
-  MemberName peer(Channel channel) throws CertificateException {
-    MemberName named = MemberName.of(certificates(channel)[0]);
+  MemberName peerName(Channel channel) throws CertificateException {
+    MemberName named = MemberName.of(peerCertificates(channel)[0]);
     if (!named.cluster().equals(self.cluster())) {
       throw new CertificateException(
           "the peer's certificate "
@@ -230,15 +231,15 @@ public final class Tls {
    * Returns why the peer's certificate is no longer valid, for example because it expired or its CA
    * was removed. Returns null if it is still valid or the handshake is incomplete.
    */
-  @Nullable String objection(Channel channel) {
+  @Nullable String findCertificateProblem(Channel channel) {
     try {
-      return present.credentials.objection(certificates(channel)).orElse(null);
+      return active.credentials.objection(peerCertificates(channel)).orElse(null);
     } catch (CertificateException notYet) {
       return null;
     }
   }
 
-  private static X509Certificate[] certificates(Channel channel) throws CertificateException {
+  private static X509Certificate[] peerCertificates(Channel channel) throws CertificateException {
     SslHandler handler = channel.pipeline().get(SslHandler.class);
     if (handler == null) {
       throw new CertificateException("the connection does not use TLS");

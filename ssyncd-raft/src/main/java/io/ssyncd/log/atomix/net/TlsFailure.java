@@ -21,7 +21,7 @@ final class TlsFailure {
   /**
    * Returns the TLS alert that is sent before any handshake to a peer whose address is not allowed.
    */
-  static ByteBuf accessDenied() {
+  static ByteBuf accessDeniedAlert() {
     return Unpooled.wrappedBuffer(ACCESS_DENIED_RECORD);
   }
 
@@ -36,16 +36,16 @@ final class TlsFailure {
   }
 
   /** Returns the message for a TLS handshake that timed out. */
-  static String late(long millis) {
+  static String timeoutMessage(long millis) {
     return "the TLS handshake did not complete within "
         + millis
         + " ms; one of the hosts or the network is slow";
   }
 
   /** Describes a TLS failure as a lower-case clause for use in a log message. */
-  static String text(Throwable failure) {
+  static String describe(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      String known = known(cause);
+      String known = describeKnownCause(cause);
       if (known != null) {
         return known;
       }
@@ -53,7 +53,7 @@ final class TlsFailure {
     return "TLS failed: " + failure.getMessage();
   }
 
-  private static @Nullable String known(Throwable cause) {
+  private static @Nullable String describeKnownCause(Throwable cause) {
     String message = String.valueOf(cause.getMessage());
     if (cause instanceof NotSslRecordException) {
       return "the peer uses plain text, but this member uses TLS";
@@ -79,7 +79,7 @@ final class TlsFailure {
   }
 
   /** Returns whether the exception or one of its causes is a TLS error. */
-  static boolean is(Throwable failure) {
+  static boolean isTlsFailure(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof SSLException || cause instanceof NotSslRecordException) {
         return true;

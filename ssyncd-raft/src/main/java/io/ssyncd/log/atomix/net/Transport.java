@@ -46,34 +46,34 @@ public final class Transport {
   private static final Logger log = LoggerFactory.getLogger(Transport.class);
 
   /** The number of unsent bytes at which a connection stops accepting further messages. */
-  private static final int FULL_BYTES = 4 * 1024 * 1024;
+  private static final int SEND_BUFFER_LIMIT_BYTES = 4 * 1024 * 1024;
 
   private static final int THREADS = 2;
-  private static final long SWEEP_MILLIS = 25;
-  private static final long LOOK_MILLIS = 2000;
+  private static final long TIMEOUT_CHECK_MILLIS = 25;
+  private static final long CERTIFICATE_CHECK_MILLIS = 2000;
 
-  private final Identity identity;
-  private final Reach reach;
+  private final TransportIdentity identity;
+  private final PartitionFilter partitionFilter;
   private final NetCounters counters;
-  private final Complaints complaints;
+  private final RejectedPeerLog rejectedPeerLog;
   private final @Nullable Tls tls;
-  private final Proofs proofs;
-  private final Map<String, RequestHandler> handlers = new ConcurrentHashMap<>();
-  private final Map<String, Outgoing> outgoing = new ConcurrentHashMap<>();
-  private final Lobby lobby;
-  private final Directory directory;
-  private final Allowed allowed;
-  private final Refusals refusals = new Refusals();
+  private final PeerAuthentication authentication;
+  private final Map<String, TransportRequestHandler> handlers = new ConcurrentHashMap<>();
+  private final Map<String, OutboundConnection> outgoing = new ConcurrentHashMap<>();
+  private final InboundConnectionLimiter connectionLimiter;
+  private final MemberAddressBook directory;
+  private final PeerAddressAllowlist allowlist;
+  private final MembershipRejections refusals = new MembershipRejections();
   private final Bootstrap bootstrap;
-  private final AtomicBoolean looking = new AtomicBoolean();
+  private final AtomicBoolean certificateCheckPending = new AtomicBoolean();
   private final EventLoopGroup loops;
   private final ExecutorService resolver;
   private volatile @Nullable Channel server;
-  private volatile @Nullable Introductions introductions;
+  private volatile @Nullable JoinService joinService;
 
   /** Creates a plain-text transport that accepts connections only from the members' addresses. */
-  public Transport(Identity identity, Reach reach) {
-    this(identity, List.of(), reach);
+  public Transport(TransportIdentity identity, PartitionFilter partitionFilter) {
+    this(identity, List.of(), partitionFilter);
   }
 
   /**
@@ -81,10 +81,11 @@ public final class Transport {
    *
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
-   * @param reach {@link Reach#ALL} except in tests
+   * @param partitionFilter {@link PartitionFilter#ALLOW_ALL} except in tests
    */
-  public Transport(Identity identity, List<AddressRange> allow, Reach reach) {
-    this(identity, allow, reach, new NetCounters(), Proofs.NONE);
+  public Transport(
+      TransportIdentity identity, List<AddressRange> allow, PartitionFilter partitionFilter) {
+    this(identity, allow, partitionFilter, new NetCounters(), PeerAuthentication.NONE);
   }
 
   /**
@@ -93,38 +94,42 @@ public final class Transport {
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
    * @param key the shared key
-   * @param reach {@link Reach#ALL} except in tests
+   * @param partitionFilter {@link PartitionFilter#ALLOW_ALL} except in tests
    */
-  public static Transport keyed(
-      Identity identity, List<AddressRange> allow, SharedKey key, Reach reach) {
-    return new Transport(identity, allow, reach, new NetCounters(), new Proofs(null, key));
+  public static Transport withSharedKey(
+      TransportIdentity identity,
+      List<AddressRange> allow,
+      SharedKey key,
+      PartitionFilter partitionFilter) {
+    return new Transport(
+        identity, allow, partitionFilter, new NetCounters(), new PeerAuthentication(null, key));
   }
 
   @SuppressWarnings(
       "deprecation") // NioEventLoopGroup is deprecated in Netty 4.2, but its replacement is missing
-                     // in Netty 4.1,
+  // in Netty 4.1,
   // which many embedding programs use.
   private Transport(
-      Identity identity,
+      TransportIdentity identity,
       List<AddressRange> allow,
-      Reach reach,
+      PartitionFilter partitionFilter,
       NetCounters counters,
-      Proofs proofs) {
+      PeerAuthentication authentication) {
     this.identity = identity;
-    this.reach = reach;
+    this.partitionFilter = partitionFilter;
     this.counters = counters;
-    this.proofs = proofs;
-    this.tls = proofs.tls();
-    this.complaints = new Complaints(identity.self());
-    this.lobby = new Lobby(counters, complaints);
+    this.authentication = authentication;
+    this.tls = authentication.tls();
+    this.rejectedPeerLog = new RejectedPeerLog(identity.self());
+    this.connectionLimiter = new InboundConnectionLimiter(counters, rejectedPeerLog);
     this.loops =
         new NioEventLoopGroup(
             THREADS, Threads.numberedDaemonFactory("ssyncd-net-" + identity.self()));
     this.resolver =
         Executors.newSingleThreadExecutor(
             Threads.numberedDaemonFactory("ssyncd-dns-" + identity.self()));
-    this.directory = new Directory(identity.members());
-    this.allowed = new Allowed(identity.self(), allow, directory, resolver);
+    this.directory = new MemberAddressBook(identity.members());
+    this.allowlist = new PeerAddressAllowlist(identity.self(), allow, directory, resolver);
     this.bootstrap =
         new Bootstrap()
             .group(loops)
@@ -134,39 +139,46 @@ public final class Transport {
             .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, 1000)
             .option(
                 ChannelOption.WRITE_BUFFER_WATER_MARK,
-                new WriteBufferWaterMark(FULL_BYTES / 2, FULL_BYTES));
-    members(identity.members());
+                new WriteBufferWaterMark(SEND_BUFFER_LIMIT_BYTES / 2, SEND_BUFFER_LIMIT_BYTES));
+    setMembers(identity.members());
   }
 
   /**
    * Replaces the member list. Requests from and to non-members are rejected afterwards. The list
    * need not contain the local member.
    */
-  public synchronized void members(Map<String, Identity.Endpoint> now) {
-    Map<String, Identity.Endpoint> before = directory.members();
-    directory.replace(now);
-    allowed.lookUp();
-    for (String member : now.keySet()) {
-      Outgoing known = outgoing.get(member);
+  public synchronized void setMembers(Map<String, TransportIdentity.Endpoint> newMembers) {
+    Map<String, TransportIdentity.Endpoint> before = directory.members();
+    directory.replace(newMembers);
+    allowlist.refreshAddresses();
+    for (String member : newMembers.keySet()) {
+      OutboundConnection known = outgoing.get(member);
       if (member.equals(identity.self())) {
         continue;
       }
       if (known == null) {
         outgoing.put(
             member,
-            new Outgoing(
-                identity, directory, refusals, member, bootstrap, resolver, reach, counters,
-                proofs));
-      } else if (!now.get(member).equals(before.get(member))) {
-        known.moved();
+            new OutboundConnection(
+                identity,
+                directory,
+                refusals,
+                member,
+                bootstrap,
+                resolver,
+                partitionFilter,
+                counters,
+                authentication));
+      } else if (!newMembers.get(member).equals(before.get(member))) {
+        known.onPeerAddressChanged();
       }
     }
     for (String member : List.copyOf(outgoing.keySet())) {
-      if (!now.containsKey(member)) {
-        Outgoing gone = outgoing.remove(member);
-        refusals.forget(member);
-        if (gone != null) {
-          gone.close();
+      if (!newMembers.containsKey(member)) {
+        OutboundConnection removed = outgoing.remove(member);
+        refusals.clearRejection(member);
+        if (removed != null) {
+          removed.close();
         }
       }
     }
@@ -176,22 +188,22 @@ public final class Transport {
    * Returns whether a peer's latest handshake response reported that this member's cluster no
    * longer exists.
    */
-  public boolean gone() {
-    return refusals.gone();
+  public boolean isClusterDissolved() {
+    return refusals.isClusterDissolved();
   }
 
   /**
    * Returns the message of a peer that last rejected this host as a non-member, or null if no peer
    * did.
    */
-  public @Nullable String outside() {
-    return refusals.any();
+  public @Nullable String membershipRejection() {
+    return refusals.describeFirst();
   }
 
   /** Returns why there is no connection to the member, or null if it is connected or unknown. */
-  public @Nullable String failure(String member) {
-    Outgoing its = outgoing.get(member);
-    return its == null ? null : its.failure();
+  public @Nullable String connectionFailure(String member) {
+    OutboundConnection connection = outgoing.get(member);
+    return connection == null ? null : connection.connectionFailure();
   }
 
   /**
@@ -200,16 +212,20 @@ public final class Transport {
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
    * @param files this member's certificate and key, and the trusted CAs
-   * @param reach {@link Reach#ALL} except in tests
+   * @param partitionFilter {@link PartitionFilter#ALLOW_ALL} except in tests
    * @throws CredentialsException if a file is unusable
    */
-  public static Transport secured(
-      Identity identity, List<AddressRange> allow, TlsFiles files, Reach reach)
+  public static Transport withTls(
+      TransportIdentity identity,
+      List<AddressRange> allow,
+      TlsFiles files,
+      PartitionFilter partitionFilter)
       throws CredentialsException {
     NetCounters counters = new NetCounters();
     MemberName self = new MemberName(identity.cluster(), identity.self());
     Tls tls = new Tls(files, self, counters);
-    return new Transport(identity, allow, reach, counters, new Proofs(tls, null));
+    return new Transport(
+        identity, allow, partitionFilter, counters, new PeerAuthentication(tls, null));
   }
 
   /**
@@ -218,10 +234,11 @@ public final class Transport {
    * @throws IOException if the address cannot be bound; the transport is then stopped
    */
   public void start() throws IOException {
-    Identity.Endpoint here = Objects.requireNonNull(identity.members().get(identity.self()));
+    TransportIdentity.Endpoint ownEndpoint =
+        Objects.requireNonNull(identity.members().get(identity.self()));
     try {
       InetSocketAddress address =
-          new InetSocketAddress(InetAddress.getByName(here.host()), here.port());
+          new InetSocketAddress(InetAddress.getByName(ownEndpoint.host()), ownEndpoint.port());
       server =
           new ServerBootstrap()
               .group(loops)
@@ -232,7 +249,7 @@ public final class Transport {
               .childOption(ChannelOption.SO_KEEPALIVE, true)
               .childOption(
                   ChannelOption.WRITE_BUFFER_WATER_MARK,
-                  new WriteBufferWaterMark(FULL_BYTES / 2, FULL_BYTES))
+                  new WriteBufferWaterMark(SEND_BUFFER_LIMIT_BYTES / 2, SEND_BUFFER_LIMIT_BYTES))
               .childHandler(
                   new ChannelInitializer<Channel>() {
                     @Override
@@ -253,43 +270,46 @@ public final class Transport {
     }
     var unused =
         loops.scheduleWithFixedDelay(
-            () -> outgoing.values().forEach(Outgoing::sweep),
-            SWEEP_MILLIS,
-            SWEEP_MILLIS,
+            () -> outgoing.values().forEach(OutboundConnection::checkTimeouts),
+            TIMEOUT_CHECK_MILLIS,
+            TIMEOUT_CHECK_MILLIS,
             TimeUnit.MILLISECONDS);
     if (tls != null) {
-      scheduleLooks(tls);
+      scheduleCertificateChecks(tls);
     }
   }
 
   private void accept(Channel channel) {
     // In pair mode any host may send a join request, so the address check is deferred until the
     // handshake.
-    Welcome nobodys = introductions == null ? allowed.refusal(channel) : null;
-    if (nobodys != null) {
+    HandshakeResponse addressRejection =
+        joinService == null ? allowlist.rejectionFor(channel) : null;
+    if (addressRejection != null) {
       counters.notAllowed.increment();
-      counters.strangers.increment();
-      complaints.about(channel, nobodys.text());
+      counters.rejectedHandshakes.increment();
+      rejectedPeerLog.warn(channel, addressRejection.text());
       var unused =
           channel
               .writeAndFlush(
-                  tls == null ? nobodys.encode(channel.alloc()) : TlsFailure.accessDenied())
+                  tls == null
+                      ? addressRejection.encode(channel.alloc())
+                      : TlsFailure.accessDeniedAlert())
               .addListener(ChannelFutureListener.CLOSE);
       return;
     }
-    lobby.enter(channel);
-    var unused = channel.closeFuture().addListener(closed -> lobby.left(channel));
-    new Incoming(
+    connectionLimiter.onAccepted(channel);
+    var unused = channel.closeFuture().addListener(closed -> connectionLimiter.onClosed(channel));
+    new InboundConnection(
             identity,
             directory,
-            allowed,
+            allowlist,
             handlers,
-            reach,
+            partitionFilter,
             counters,
-            complaints,
-            lobby,
-            () -> introductions,
-            proofs)
+            rejectedPeerLog,
+            connectionLimiter,
+            () -> joinService,
+            authentication)
         .install(channel);
   }
 
@@ -297,58 +317,59 @@ public final class Transport {
    * Reloads changed certificates, and closes connections whose peer certificate is no longer valid.
    * Runs on the resolver thread, which may block on file I/O.
    */
-  private void look(Tls secured) {
+  private void checkCertificates(Tls secured) {
     try {
-      secured.look();
-      for (Channel each : lobby.all()) {
-        String objection = secured.objection(each);
-        if (objection != null) {
+      secured.reloadIfChanged();
+      for (Channel each : connectionLimiter.openChannels()) {
+        String certificateProblem = secured.findCertificateProblem(each);
+        if (certificateProblem != null) {
           counters.outdatedCertificates.increment();
-          complaints.about(each, "the peer's certificate is no longer accepted: " + objection);
+          rejectedPeerLog.warn(
+              each, "the peer's certificate is no longer accepted: " + certificateProblem);
           Channels.close(each);
         }
       }
-      outgoing.values().forEach(each -> each.look(secured));
+      outgoing.values().forEach(each -> each.revalidatePeerCertificate(secured));
     } catch (RuntimeException e) {
       // Log the failure, and let the next scheduled check try again.
       log.error("The periodic check of the TLS certificates failed.", e);
     } finally {
-      looking.set(false);
+      certificateCheckPending.set(false);
     }
   }
 
-  private void scheduleLooks(Tls secured) {
+  private void scheduleCertificateChecks(Tls secured) {
     var unused =
         loops.scheduleWithFixedDelay(
             () -> {
-              if (!looking.compareAndSet(false, true)) {
+              if (!certificateCheckPending.compareAndSet(false, true)) {
                 // The previous check is still pending, probably behind a slow DNS lookup, so do not
                 // queue another.
                 return;
               }
               try {
-                resolver.execute(() -> look(secured));
+                resolver.execute(() -> checkCertificates(secured));
               } catch (RejectedExecutionException e) {
                 log.debug("Certificate checks have ended because the transport is stopping.");
               }
             },
-            LOOK_MILLIS,
-            LOOK_MILLIS,
+            CERTIFICATE_CHECK_MILLIS,
+            CERTIFICATE_CHECK_MILLIS,
             TimeUnit.MILLISECONDS);
   }
 
   /** Registers the handler for incoming requests with this subject. */
-  public void handle(String subject, RequestHandler handler) {
+  public void registerHandler(String subject, TransportRequestHandler handler) {
     handlers.put(subject, handler);
   }
 
   /** Starts accepting join requests from non-members, which are rejected until this is called. */
-  public void introduce(Introductions to) {
-    introductions = to;
+  public void enableJoinRequests(JoinService to) {
+    joinService = to;
   }
 
   /** Removes the handler for incoming requests with this subject. */
-  public void unhandle(String subject) {
+  public void unregisterHandler(String subject) {
     handlers.remove(subject);
   }
 
@@ -360,15 +381,15 @@ public final class Transport {
    * @return the response; fails with {@link java.net.ConnectException} if no connection can be
    *     established
    */
-  public CompletableFuture<byte[]> ask(
+  public CompletableFuture<byte[]> sendRequest(
       String member, String subject, byte[] payload, Duration timeout) {
-    Outgoing to = outgoing.get(member);
+    OutboundConnection to = outgoing.get(member);
     if (to == null) {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(
               member + " is not one of the other members of this cluster"));
     }
-    return to.ask(subject, payload, timeout);
+    return to.sendRequest(subject, payload, timeout);
   }
 
   /** Returns the transport's event counters. */
@@ -379,7 +400,7 @@ public final class Transport {
   /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
-    if (outgoing.values().stream().anyMatch(Outgoing::isBlockedByLoopback)) {
+    if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopback)) {
       all.add(
           new LogWarning(
               "bound-to-loopback",
@@ -407,8 +428,8 @@ public final class Transport {
     if (listening != null) {
       listening.close().awaitUninterruptibly(timeout.toMillis());
     }
-    outgoing.values().forEach(Outgoing::close);
-    lobby.all().forEach(Channels::close);
+    outgoing.values().forEach(OutboundConnection::close);
+    connectionLimiter.openChannels().forEach(Channels::close);
     resolver.shutdownNow();
     loops
         .shutdownGracefully(0, timeout.toMillis(), TimeUnit.MILLISECONDS)

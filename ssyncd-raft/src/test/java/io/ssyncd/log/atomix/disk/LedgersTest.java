@@ -23,19 +23,19 @@ class LedgersTest {
   }
 
   @Test
-  void oneVoteATermAlsoAfterAReopening() throws Exception {
+  void allowsOneVotePerTermAcrossReopening() throws Exception {
     try (VoteLedger votes = VoteLedger.open(directory)) {
-      assertThat(votes.vote(0)).isNull();
-      assertThat(votes.cast(3, "lb1")).isTrue();
-      assertThat(votes.cast(3, "lb1")).isTrue();
-      assertThat(votes.cast(3, "lb2")).isFalse();
-      assertThat(votes.cast(2, "lb2")).isFalse();
+      assertThat(votes.votedFor(0)).isNull();
+      assertThat(votes.tryRecordVote(3, "lb1")).isTrue();
+      assertThat(votes.tryRecordVote(3, "lb1")).isTrue();
+      assertThat(votes.tryRecordVote(3, "lb2")).isFalse();
+      assertThat(votes.tryRecordVote(2, "lb2")).isFalse();
     }
     try (VoteLedger votes = VoteLedger.open(directory)) {
-      assertThat(votes.vote(3)).isEqualTo("lb1");
-      assertThat(votes.vote(2)).isNull();
-      assertThat(votes.cast(3, "lb2")).isFalse();
-      assertThat(votes.cast(4, "lb2")).isTrue();
+      assertThat(votes.votedFor(3)).isEqualTo("lb1");
+      assertThat(votes.votedFor(2)).isNull();
+      assertThat(votes.tryRecordVote(3, "lb2")).isFalse();
+      assertThat(votes.tryRecordVote(4, "lb2")).isTrue();
       assertThat(votes.term()).isEqualTo(4);
     }
   }
@@ -49,21 +49,21 @@ class LedgersTest {
       for (int round = 0; round < 20; round++) {
         Files.deleteIfExists(votes());
         try (VoteLedger votes = VoteLedger.open(directory)) {
-          votes.cast(3, "lb1");
-          votes.cast(5, "lb2");
+          votes.tryRecordVote(3, "lb1");
+          votes.tryRecordVote(5, "lb2");
         }
         damage(slot, random);
         try (VoteLedger votes = VoteLedger.open(directory)) {
-          assertThat(votes.vote(5)).as("seed %d", seed).isEqualTo("lb2");
+          assertThat(votes.votedFor(5)).as("seed %d", seed).isEqualTo("lb2");
         }
       }
     }
   }
 
   @Test
-  void damageToBothSlotsIsRefusedWithTheFileAndTheWayOut() throws Exception {
+  void damageToBothSlotsFailsWithFileNameAndRepairHint() throws Exception {
     try (VoteLedger votes = VoteLedger.open(directory)) {
-      votes.cast(3, "lb1");
+      votes.tryRecordVote(3, "lb1");
     }
     Random random = new Random(1);
     damage(0, random);
@@ -72,7 +72,7 @@ class LedgersTest {
   }
 
   @Test
-  void aLedgerThatIsEmptyCutOrOverwrittenIsRefused() throws Exception {
+  void rejectsEmptyTruncatedOrOverwrittenLedger() throws Exception {
     byte[] noise = new byte[2 * SlotFile.SLOT_BYTES];
     new Random(2).nextBytes(noise);
     for (byte[] content : new byte[][] {new byte[0], new byte[5], new byte[8192], noise}) {
@@ -89,7 +89,7 @@ class LedgersTest {
   }
 
   @Test
-  void aLedgerThatIsMissingBesideALogIsRefused() throws Exception {
+  void rejectsMissingLedgerWhenLogExists() throws Exception {
     Ledgers.open(directory).close();
     Files.createFile(directory.resolve("ssyncd-1.log"));
     Ledgers.open(directory).close();
@@ -98,16 +98,16 @@ class LedgersTest {
   }
 
   @Test
-  void aFileThatWasLeftHalfMadeIsMadeAnew() throws Exception {
+  void recreatesPartiallyCreatedLedgerFile() throws Exception {
     Files.write(directory.resolve("votes.next"), new byte[100_000]);
     try (VoteLedger votes = VoteLedger.open(directory)) {
-      assertThat(votes.cast(1, "lb1")).isTrue();
+      assertThat(votes.tryRecordVote(1, "lb1")).isTrue();
     }
     assertThat(Files.size(votes())).isEqualTo(2 * SlotFile.SLOT_BYTES);
   }
 
   @Test
-  void recordsAreReplacedInTurn() throws Exception {
+  void slotFileReturnsLatestWrittenRecord() throws Exception {
     Path path = directory.resolve("slots");
     try (SlotFile file = SlotFile.open(path, new byte[] {0})) {
       for (int i = 1; i <= 100; i++) {

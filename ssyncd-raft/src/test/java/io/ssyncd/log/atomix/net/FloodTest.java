@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix.net;
 
-import static io.ssyncd.log.atomix.net.Echoes.echo;
+import static io.ssyncd.log.atomix.net.EchoTransports.echo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("long")
 class FloodTest {
   private static final int EVERY_MILLIS = 5;
-  private static final int OPEN = 2 * Lobby.MOST_UNKNOWN;
+  private static final int OPEN = 2 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 
   private static final byte[] NOTHING = {};
 
@@ -45,7 +45,7 @@ class FloodTest {
 
   @TempDir Path dir;
 
-  private final Echoes echoes = new Echoes();
+  private final EchoTransports echoes = new EchoTransports();
   private final ScheduledExecutorService flood = Executors.newSingleThreadScheduledExecutor();
   private final Deque<Socket> open = new ArrayDeque<>();
 
@@ -60,13 +60,18 @@ class FloodTest {
   }
 
   private Transport start(String name, String proof) throws Exception {
-    Identity identity = new Identity("test", name, echoes.members);
+    TransportIdentity identity = new TransportIdentity("test", name, echoes.members);
     return echoes.begin(
         switch (proof) {
           case "TLS" ->
-              Transport.secured(identity, List.of(), TestCertificates.of("test", name), Reach.ALL);
-          case "key" -> Transport.keyed(identity, List.of(), key(), Reach.ALL);
-          default -> new Transport(identity, Reach.ALL);
+              Transport.withTls(
+                  identity,
+                  List.of(),
+                  TestCertificates.of("test", name),
+                  PartitionFilter.ALLOW_ALL);
+          case "key" ->
+              Transport.withSharedKey(identity, List.of(), key(), PartitionFilter.ALLOW_ALL);
+          default -> new Transport(identity, PartitionFilter.ALLOW_ALL);
         });
   }
 
@@ -91,10 +96,10 @@ class FloodTest {
 
   @ParameterizedTest
   @CsvSource({"none, false", "none, true", "key, false", "key, true", "TLS, false", "TLS, true"})
-  void aMemberIsWelcomedAllTheSame(String proof, boolean greet) throws Exception {
+  void memberConnectsDespiteConnectionFlood(String proof, boolean greet) throws Exception {
     Transport b = start("b", proof);
     byte[] begun = greet ? proof.equals("TLS") ? TLS : PLAIN : NOTHING;
-    for (int i = 0; i < Lobby.MOST_UNKNOWN; i++) {
+    for (int i = 0; i < InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE; i++) {
       connect(begun);
     }
     ScheduledFuture<?> running =

@@ -1,9 +1,9 @@
 package io.ssyncd.log.atomix.net;
 
-import static io.ssyncd.log.atomix.net.Echoes.HI;
-import static io.ssyncd.log.atomix.net.Echoes.TIMEOUT;
-import static io.ssyncd.log.atomix.net.Echoes.awaitFailure;
-import static io.ssyncd.log.atomix.net.Echoes.echo;
+import static io.ssyncd.log.atomix.net.EchoTransports.HI;
+import static io.ssyncd.log.atomix.net.EchoTransports.TIMEOUT;
+import static io.ssyncd.log.atomix.net.EchoTransports.awaitFailure;
+import static io.ssyncd.log.atomix.net.EchoTransports.echo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
@@ -33,8 +33,8 @@ import org.junit.jupiter.api.io.TempDir;
 class KeyedTransportTest {
   @TempDir Path dir;
 
-  private final Echoes echoes = new Echoes();
-  private final Map<String, Identity.Endpoint> members = echoes.members;
+  private final EchoTransports echoes = new EchoTransports();
+  private final Map<String, TransportIdentity.Endpoint> members = echoes.members;
 
   @AfterEach
   void stop() {
@@ -49,11 +49,16 @@ class KeyedTransportTest {
 
   private Transport keyed(String name, String key) throws IOException {
     return echoes.begin(
-        Transport.keyed(new Identity("test", name, members), List.of(), key(key), Reach.ALL));
+        Transport.withSharedKey(
+            new TransportIdentity("test", name, members),
+            List.of(),
+            key(key),
+            PartitionFilter.ALLOW_ALL));
   }
 
   private Transport plain(String name) throws IOException {
-    return echoes.begin(new Transport(new Identity("test", name, members), Reach.ALL));
+    return echoes.begin(
+        new Transport(new TransportIdentity("test", name, members), PartitionFilter.ALLOW_ALL));
   }
 
   private static long wrongKeys(Transport of) {
@@ -61,7 +66,7 @@ class KeyedTransportTest {
   }
 
   @Test
-  void membersWithTheSameKeyTalk() throws Exception {
+  void membersWithSameKeyExchangeRequests() throws Exception {
     Transport a = keyed("a", "k");
     Transport b = keyed("b", "k");
     assertThat(echo(a, "b")).isEqualTo("hi");
@@ -70,7 +75,7 @@ class KeyedTransportTest {
   }
 
   @Test
-  void anotherKeyIsRefusedAndBothSidesAreTold() throws Exception {
+  void wrongKeyIsRejectedAndReportedOnBothSides() throws Exception {
     Transport a = keyed("a", "k");
     Transport b = keyed("b", "l");
     awaitFailure(a, "b", "different shared keys");
@@ -78,7 +83,7 @@ class KeyedTransportTest {
   }
 
   @Test
-  void withoutAKeyNobodyTalksToAMemberThatHasOne() throws Exception {
+  void membersWithAndWithoutKeyCannotConnect() throws Exception {
     Transport a = plain("a");
     Transport b = keyed("b", "k");
     awaitFailure(a, "b", "--key-file");
@@ -89,8 +94,8 @@ class KeyedTransportTest {
 
   /** It welcomes whoever comes, and has nothing to prove it with. */
   @Test
-  void whoOnlyPretendsToBeTheMemberIsNotBelieved() throws Exception {
-    try (ServerSocket unused = impostor(Welcome.OK)) {
+  void rejectsServerThatDoesNotProveKey() throws Exception {
+    try (ServerSocket unused = impostor(HandshakeResponse.OK)) {
       Transport a = keyed("a", "k");
       awaitFailure(a, "b", "did not prove");
       assertThat(wrongKeys(a)).isPositive();
@@ -99,29 +104,30 @@ class KeyedTransportTest {
 
   /** The status told the operator to empty the directory that had the only data. */
   @Test
-  void whoHoldsNoKeyCannotSayThatTheClusterIsNoMore() throws Exception {
-    try (ServerSocket unused = impostor(Welcome.ended("this is cluster other, not test"))) {
+  void ignoresClusterMismatchClaimFromUnauthenticatedPeer() throws Exception {
+    try (ServerSocket unused =
+        impostor(HandshakeResponse.clusterDissolved("this is cluster other, not test"))) {
       Transport a = keyed("a", "k");
       awaitFailure(a, "b", "this is cluster other");
-      assertThat(a.gone()).isFalse();
-      assertThat(a.outside()).isNull();
+      assertThat(a.isClusterDissolved()).isFalse();
+      assertThat(a.membershipRejection()).isNull();
     }
   }
 
   /** It can say so without the key, in its own words: ours are believed. */
   @Test
-  void thatOurAddressIsNobodysIsToldBeforeTheKey() throws Exception {
-    try (ServerSocket unused = impostor(Welcome.stranger("empty the directory"))) {
+  void reportsAddressRejectionWithoutQuotingUnauthenticatedPeer() throws Exception {
+    try (ServerSocket unused = impostor(HandshakeResponse.notAMember("empty the directory"))) {
       Transport a = keyed("a", "k");
       awaitFailure(a, "b", "cluster.allow");
-      assertThat(a.outside()).contains("cluster.allow").doesNotContain("directory");
-      assertThat(a.gone()).isFalse();
+      assertThat(a.membershipRejection()).contains("cluster.allow").doesNotContain("directory");
+      assertThat(a.isClusterDissolved()).isFalse();
     }
   }
 
   /** Answers at the address of b. */
-  private ServerSocket impostor(Welcome answer) throws IOException {
-    Identity.Endpoint b = members.get("b");
+  private ServerSocket impostor(HandshakeResponse answer) throws IOException {
+    TransportIdentity.Endpoint b = members.get("b");
     ServerSocket impostor = new ServerSocket(b.port(), 8, InetAddress.getByName(b.host()));
     Thread accepts =
         new Thread(
@@ -130,7 +136,7 @@ class KeyedTransportTest {
                 try (Socket caller = impostor.accept()) {
                   ByteBuf welcome = answer.encode(UnpooledByteBufAllocator.DEFAULT);
                   welcome.readBytes(caller.getOutputStream(), welcome.readableBytes());
-                  int unused = caller.getInputStream().read(new byte[Hello.MAX_BYTES]);
+                  int unused = caller.getInputStream().read(new byte[HandshakeRequest.MAX_BYTES]);
                 } catch (IOException e) {
                   continue; // the test ends, or the caller hung up
                 }
@@ -144,39 +150,40 @@ class KeyedTransportTest {
 
   /** A recorded greeting is of yesterday's nonce. */
   @Test
-  void aProofOfAnotherConnectionIsRefused() throws Exception {
+  void rejectsProofReplayedFromAnotherConnection() throws Exception {
     Transport b = keyed("b", "k");
-    KeyExchange.Connecting first =
-        new KeyExchange.Connecting(key("k"), new Hello("test", "a", "b"));
-    byte[] hello = bytes(first.hello(UnpooledByteBufAllocator.DEFAULT));
+    KeyExchange.ClientSide first =
+        new KeyExchange.ClientSide(key("k"), new HandshakeRequest("test", "a", "b"));
+    byte[] hello = bytes(first.encodeHello(UnpooledByteBufAllocator.DEFAULT));
     byte[] proof;
     try (Socket socket = connect("b")) {
       socket.getOutputStream().write(hello);
-      proof = bytes(first.answered(message(socket), UnpooledByteBufAllocator.DEFAULT));
+      proof = bytes(first.handleResponse(message(socket), UnpooledByteBufAllocator.DEFAULT));
     }
     try (Socket socket = connect("b")) {
       socket.getOutputStream().write(hello);
       ByteBuf unused = message(socket);
       socket.getOutputStream().write(proof);
-      assertThat(Welcome.decode(message(socket)).text()).contains("different shared keys");
+      assertThat(HandshakeResponse.decode(message(socket)).text())
+          .contains("different shared keys");
     }
     assertThat(wrongKeys(b)).isEqualTo(1);
   }
 
   /** What the one that is asked proves cannot be shown to it as a caller's proof. */
   @Test
-  void theTwoProofsDiffer() throws Exception {
-    Hello hello = new Hello("test", "a", "b");
-    KeyExchange.Connecting connects = new KeyExchange.Connecting(key("k"), hello);
-    KeyExchange.Accepting accepts =
-        new KeyExchange.Accepting(
-            key("k"), connects.hello(UnpooledByteBufAllocator.DEFAULT).skipBytes(2));
-    ByteBuf reflected = accepts.proof(UnpooledByteBufAllocator.DEFAULT).skipBytes(2);
-    assertThat(accepts.proves(reflected)).isFalse();
+  void rejectsServerProofReflectedAsClientProof() throws Exception {
+    HandshakeRequest hello = new HandshakeRequest("test", "a", "b");
+    KeyExchange.ClientSide connects = new KeyExchange.ClientSide(key("k"), hello);
+    KeyExchange.ServerSide accepts =
+        new KeyExchange.ServerSide(
+            key("k"), connects.encodeHello(UnpooledByteBufAllocator.DEFAULT).skipBytes(2));
+    ByteBuf reflected = accepts.encodeProof(UnpooledByteBufAllocator.DEFAULT).skipBytes(2);
+    assertThat(accepts.verifyProof(reflected)).isFalse();
   }
 
   @Test
-  void hostileGreetingsEndTheirOwnConnectionAlone() throws Exception {
+  void malformedHandshakeClosesOnlyItsOwnConnection() throws Exception {
     Transport a = keyed("a", "k");
     Transport unused = keyed("b", "k");
     byte[][] hostile = {
@@ -201,24 +208,24 @@ class KeyedTransportTest {
   }
 
   @Test
-  void aStrangerIsHeardOnceItHasProvedTheKey() throws Exception {
+  void acceptsJoinRequestOnlyWithCorrectKey() throws Exception {
     Transport b = keyed("b", "k");
-    b.introduce(
+    b.enableJoinRequests(
         (name, at, request) ->
             CompletableFuture.completedFuture(
                 (name + " at " + at.getAddress().getHostAddress())
                     .getBytes(StandardCharsets.UTF_8)));
-    byte[] answer = visit("k");
+    byte[] answer = sendJoinRequest("k");
     assertThat(new String(answer, StandardCharsets.UTF_8))
         .isEqualTo("new at " + members.get("b").host());
     assertThatIOException()
-        .isThrownBy(() -> visit("l"))
+        .isThrownBy(() -> sendJoinRequest("l"))
         .withMessageContaining("different shared keys");
   }
 
-  private byte[] visit(String key) throws IOException {
-    Identity.Endpoint b = members.get("b");
-    return Visit.ask(
+  private byte[] sendJoinRequest(String key) throws IOException {
+    TransportIdentity.Endpoint b = members.get("b");
+    return JoinConnection.sendJoinRequest(
         "new",
         InetAddress.getByName(members.get("a").host()),
         new InetSocketAddress(b.host(), b.port()),

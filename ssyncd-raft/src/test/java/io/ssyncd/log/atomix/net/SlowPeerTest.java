@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix.net;
 
-import static io.ssyncd.log.atomix.net.Echoes.awaitFailure;
+import static io.ssyncd.log.atomix.net.EchoTransports.awaitFailure;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -24,47 +24,47 @@ import org.slf4j.LoggerFactory;
 class SlowPeerTest {
   private static final String CAUSE = "TLS handshake did not complete within 3000 ms";
 
-  private final Echoes echoes = new Echoes();
+  private final EchoTransports echoes = new EchoTransports();
   private final Logger log = (Logger) LoggerFactory.getLogger(SlowPeerTest.class.getPackageName());
-  private final ListAppender<ILoggingEvent> said = new ListAppender<>();
+  private final ListAppender<ILoggingEvent> logAppender = new ListAppender<>();
 
   @BeforeEach
   void listen() {
-    said.start();
-    log.addAppender(said);
+    logAppender.start();
+    log.addAppender(logAppender);
   }
 
   @AfterEach
   void stop() {
-    log.detachAppender(said);
+    log.detachAppender(logAppender);
     echoes.close();
   }
 
   private Transport start(String name) throws Exception {
     return echoes.begin(
-        Transport.secured(
-            new Identity("test", name, echoes.members),
+        Transport.withTls(
+            new TransportIdentity("test", name, echoes.members),
             List.of(),
             TestCertificates.of("test", name),
-            Reach.ALL));
+            PartitionFilter.ALLOW_ALL));
   }
 
   /** What was said of an address; others may be talked of at the same time. */
-  private List<String> saidOf(String address) {
-    return List.copyOf(said.list).stream()
+  private List<String> logLinesMentioning(String address) {
+    return List.copyOf(logAppender.list).stream()
         .map(ILoggingEvent::getFormattedMessage)
         .filter(line -> line.contains(address))
         .toList();
   }
 
   @Test
-  void aMemberThatDoesNotGoOnWithTheHandshakeIsCalledSlow() throws Exception {
+  void logsOutboundTlsHandshakeTimeout() throws Exception {
     String host = echoes.members.get("b").host();
     try (ServerSocket silent =
         new ServerSocket(LoopbackNetwork.PORT, 10, InetAddress.getByName(host))) {
       Transport a = start("a");
       awaitFailure(a, "b", CAUSE);
-      assertThat(saidOf(silent.getInetAddress().getHostAddress()))
+      assertThat(logLinesMentioning(silent.getInetAddress().getHostAddress()))
           .isNotEmpty()
           .allSatisfy(line -> assertThat(line).contains("a cannot connect to b", CAUSE));
     }
@@ -72,14 +72,14 @@ class SlowPeerTest {
 
   @Tag("long")
   @Test
-  void whoeverConnectsAndDoesNotGoOnWithTheHandshakeIsCalledSlow() throws Exception {
+  void logsInboundTlsHandshakeTimeout() throws Exception {
     Transport b = start("b");
     try (Socket slow = echoes.connect("b")) {
       slow.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1});
       assertThat(slow.getInputStream().read()).isNegative();
       String from = ":" + slow.getLocalPort();
-      await().atMost(Echoes.TIMEOUT).until(() -> !saidOf(from).isEmpty());
-      assertThat(saidOf(from)).singleElement().asString().contains(CAUSE);
+      await().atMost(EchoTransports.TIMEOUT).until(() -> !logLinesMentioning(from).isEmpty());
+      assertThat(logLinesMentioning(from)).singleElement().asString().contains(CAUSE);
     }
     assertThat(b.counters().snapshot()).containsEntry("tls_failures", 1L);
     assertThat(b.counters().snapshot()).containsEntry("strangers", 0L);

@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.net;
 
-import static io.ssyncd.log.atomix.net.Echoes.TIMEOUT;
-import static io.ssyncd.log.atomix.net.Echoes.awaitFailure;
-import static io.ssyncd.log.atomix.net.Echoes.echo;
+import static io.ssyncd.log.atomix.net.EchoTransports.TIMEOUT;
+import static io.ssyncd.log.atomix.net.EchoTransports.awaitFailure;
+import static io.ssyncd.log.atomix.net.EchoTransports.echo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -38,8 +38,8 @@ import org.junit.jupiter.api.io.TempDir;
 class TlsTransportTest {
   @TempDir Path dir;
 
-  private final Echoes echoes = new Echoes();
-  private final Map<String, Identity.Endpoint> members = echoes.members;
+  private final EchoTransports echoes = new EchoTransports();
+  private final Map<String, TransportIdentity.Endpoint> members = echoes.members;
 
   @AfterEach
   void stop() {
@@ -48,8 +48,11 @@ class TlsTransportTest {
 
   private Transport start(String name, TlsFiles files) throws Exception {
     return echoes.begin(
-        Transport.secured(
-            new Identity("test", name, members), java.util.List.of(), files, Reach.ALL));
+        Transport.withTls(
+            new TransportIdentity("test", name, members),
+            java.util.List.of(),
+            files,
+            PartitionFilter.ALLOW_ALL));
   }
 
   private Transport start(String name) throws Exception {
@@ -61,37 +64,38 @@ class TlsTransportTest {
   }
 
   @Test
-  void membersAskEachOtherOverTls() throws Exception {
+  void membersExchangeRequestsOverTls() throws Exception {
     Transport a = start("a");
     Transport b = start("b");
     assertThat(echo(a, "b")).isEqualTo("hi");
     assertThat(echo(b, "a")).isEqualTo("hi");
-    byte[] large = new byte[Frame.MAX_BYTES - 100];
-    assertThat(a.ask("b", "echo", large, TIMEOUT).get(20, TimeUnit.SECONDS)).isEqualTo(large);
+    byte[] large = new byte[TransportFrame.MAX_BYTES - 100];
+    assertThat(a.sendRequest("b", "echo", large, TIMEOUT).get(20, TimeUnit.SECONDS))
+        .isEqualTo(large);
     assertThat(a.warnings()).isEmpty();
-    assertThat(a.failure("b")).isNull();
+    assertThat(a.connectionFailure("b")).isNull();
   }
 
   @Test
-  void aFileThatCannotBeUsedIsFoundAtTheStart() {
+  void startFailsWithCertificateOfAnotherMember() {
     assertThatThrownBy(() -> start("b", TestCertificates.of("test", "a")))
         .isInstanceOf(CredentialsException.class)
         .hasMessageContaining("is for ssyncd://test/a");
   }
 
   @Test
-  void anotherAuthorityIsRefusedOnBothSides() throws Exception {
+  void bothSidesRejectCertificateFromAnotherCa() throws Exception {
     Transport a = start("a", TestCertificates.of("stranger", "test", "a"));
     Transport b = start("b");
     awaitFailure(a, "b", "the certificate of ssyncd://test/b was signed by another CA");
-    assertThat(a.failure("b")).contains("was signed by another CA");
+    assertThat(a.connectionFailure("b")).contains("was signed by another CA");
     assertThat(count(a, "tls_failures")).isPositive();
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") > 0);
     assertThat(count(b, "strangers")).isZero();
   }
 
   @Test
-  void aClientOfAnotherAuthorityThatTrustsUsIsRefusedByUs() throws Exception {
+  void serverRejectsClientFromAnotherCaEvenIfClientTrustsServer() throws Exception {
     TlsFiles ours = TestCertificates.of("test", "b");
     TlsFiles strange = TestCertificates.of("stranger", "test", "a");
     Path both = dir.resolve("both.crt");
@@ -104,8 +108,8 @@ class TlsTransportTest {
   }
 
   @Test
-  void oneMemberCannotSpeakAsAnother() throws Exception {
-    members.put("c", new Identity.Endpoint("127.0.0.1", 1));
+  void memberCannotImpersonateAnotherMember() throws Exception {
+    members.put("c", new TransportIdentity.Endpoint("127.0.0.1", 1));
     Transport b = start("b");
     try (SSLSocket socket = tlsTo("b", TestCertificates.of("test", "c"))) {
       socket.getOutputStream().write(hello("test", "a", "b"));
@@ -118,7 +122,7 @@ class TlsTransportTest {
   }
 
   @Test
-  void behindTheAddressOfAMemberItsCertificateHasToBe() throws Exception {
+  void clientRejectsServerWithCertificateOfAnotherMember() throws Exception {
     start("b");
     members.put("c", members.get("b"));
     Transport a = start("a");
@@ -128,7 +132,7 @@ class TlsTransportTest {
   }
 
   @Test
-  void theSameAuthorityDoesNotMakeAMemberOfAnotherClusterOne() throws Exception {
+  void rejectsTrustedCertificateOfAnotherCluster() throws Exception {
     Path both = dir.resolve("both.crt");
     TlsFiles elsewhere = TestCertificates.of("elsewhere", "elsewhere", "a");
     TlsFiles ours = TestCertificates.of("test", "b");
@@ -144,49 +148,53 @@ class TlsTransportTest {
   }
 
   @Test
-  void whoShowsNoCertificateIsRefused() throws Exception {
+  void rejectsClientWithoutCertificate() throws Exception {
     Transport b = start("b");
     try (SSLSocket socket = tlsTo("b", null)) {
-      assertNotHeard(socket);
+      assertRejected(socket);
     }
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") == 1);
   }
 
   @Test
   void anExpiredCertificateIsRefused() throws Exception {
-    TlsFiles old = TestCertificates.lasting("test", "a", "-10d", 5);
+    TlsFiles old = TestCertificates.withValidity("test", "a", "-10d", 5);
     Transport b = start("b");
     try (SSLSocket socket = tlsTo("b", old)) {
-      assertNotHeard(socket);
+      assertRejected(socket);
     }
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") == 1);
   }
 
   /** Nothing is computed for it, and its status says what to do all the same. */
   @Test
-  void whoComesFromNoMembersAddressIsToldSoBeforeTheHandshake() throws Exception {
+  void rejectsDisallowedAddressBeforeTlsHandshake() throws Exception {
     Transport b = start("b");
     String third = members.get("a").host().replaceFirst("1$", "3");
-    members.put("c", new Identity.Endpoint(third, LoopbackNetwork.PORT));
+    members.put("c", new TransportIdentity.Endpoint(third, LoopbackNetwork.PORT));
     Transport c = start("c");
     awaitFailure(c, "b", "cluster.allow");
-    assertThat(c.outside()).contains("cluster.allow");
-    assertThat(c.gone()).isFalse();
+    assertThat(c.membershipRejection()).contains("cluster.allow");
+    assertThat(c.isClusterDissolved()).isFalse();
     assertThat(count(b, "not_allowed")).isPositive().isEqualTo(count(b, "strangers"));
     assertThat(count(b, "tls_failures")).isZero();
   }
 
   @Test
-  void plainTextToAPortWithTlsIsToldWhy() throws Exception {
+  void plainTextClientLearnsThatServerUsesTls() throws Exception {
     Transport b = start("b");
-    Transport a = echoes.begin(new Transport(new Identity("test", "a", members), Reach.ALL));
+    Transport a =
+        echoes.begin(
+            new Transport(new TransportIdentity("test", "a", members), PartitionFilter.ALLOW_ALL));
     awaitFailure(a, "b", "remote member uses TLS");
     assertThat(count(b, "mixed_transports")).isPositive();
   }
 
   @Test
-  void tlsToAPortInPlainTextIsToldWhy() throws Exception {
-    Transport b = echoes.begin(new Transport(new Identity("test", "b", members), Reach.ALL));
+  void tlsClientLearnsThatServerUsesPlainText() throws Exception {
+    Transport b =
+        echoes.begin(
+            new Transport(new TransportIdentity("test", "b", members), PartitionFilter.ALLOW_ALL));
     Transport a = start("a");
     awaitFailure(a, "b", "peer uses plain text");
     assertThat(count(b, "mixed_transports")).isPositive();
@@ -194,7 +202,7 @@ class TlsTransportTest {
 
   @Tag("long")
   @Test
-  void aThousandStrangersKeepNoMemberOut() throws Exception {
+  void thousandUnauthenticatedConnectionsDoNotBlockMember() throws Exception {
     Transport b = start("b");
     Transport a = start("a");
     List<Socket> open = new ArrayList<>();
@@ -218,8 +226,9 @@ class TlsTransportTest {
 
   @Tag("long")
   @Test
-  void renewedFilesAreTakenWithoutLosingARequest() throws Exception {
-    TlsFiles files = TestCertificates.copy(TestCertificates.lasting("test", "a", "-1H", 5), dir);
+  void reloadsRenewedCertificateWithoutLosingRequests() throws Exception {
+    TlsFiles files =
+        TestCertificates.copy(TestCertificates.withValidity("test", "a", "-1H", 5), dir);
     Transport a = start("a", files);
     Transport b = start("b");
     assertThat(echo(a, "b")).isEqualTo("hi");
@@ -240,7 +249,7 @@ class TlsTransportTest {
 
   @Tag("long")
   @Test
-  void aBrokenRenewalKeepsWhatThereIsAndWarns() throws Exception {
+  void failedRenewalKeepsOldCertificateAndWarns() throws Exception {
     TlsFiles files = TestCertificates.copy(TestCertificates.of("test", "a"), dir);
     Transport a = start("a", files);
     start("b");
@@ -262,7 +271,7 @@ class TlsTransportTest {
   }
 
   @Test
-  void aConnectionEndsWhenTheOtherSidesAuthorityIsTrustedNoMore() throws Exception {
+  void closesConnectionWhenPeerCaIsNoLongerTrusted() throws Exception {
     TlsFiles files = TestCertificates.copy(TestCertificates.of("test", "b"), dir);
     Transport a = start("a");
     Transport b = start("b", files);
@@ -277,7 +286,7 @@ class TlsTransportTest {
   }
 
   /** With TLS 1.3 a client may have written before it learns that it is refused. */
-  private static void assertNotHeard(SSLSocket socket) {
+  private static void assertRejected(SSLSocket socket) {
     assertThatThrownBy(
             () -> {
               socket.getOutputStream().write(hello("test", "a", "b"));
@@ -339,7 +348,8 @@ class TlsTransportTest {
 
   private static byte[] hello(String cluster, String from, String to) {
     var buffer =
-        new Hello(cluster, from, to).encode(io.netty.buffer.UnpooledByteBufAllocator.DEFAULT);
+        new HandshakeRequest(cluster, from, to)
+            .encode(io.netty.buffer.UnpooledByteBufAllocator.DEFAULT);
     byte[] bytes = new byte[buffer.readableBytes()];
     buffer.readBytes(bytes);
     buffer.release();

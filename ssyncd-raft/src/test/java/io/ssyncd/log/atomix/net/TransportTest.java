@@ -31,14 +31,14 @@ class TransportTest {
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final byte[] HI = "hi".getBytes(StandardCharsets.UTF_8);
 
-  private final Map<String, Identity.Endpoint> members = new HashMap<>();
+  private final Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
   private final List<Transport> started = new ArrayList<>();
 
   @BeforeEach
   void chooseAddresses() {
     LoopbackNetwork network = LoopbackNetwork.unused();
-    members.put("a", new Identity.Endpoint(network.address(1), LoopbackNetwork.PORT));
-    members.put("b", new Identity.Endpoint(network.address(2), LoopbackNetwork.PORT));
+    members.put("a", new TransportIdentity.Endpoint(network.address(1), LoopbackNetwork.PORT));
+    members.put("b", new TransportIdentity.Endpoint(network.address(2), LoopbackNetwork.PORT));
   }
 
   @AfterEach
@@ -46,9 +46,9 @@ class TransportTest {
     started.forEach(transport -> transport.stop(SECOND));
   }
 
-  private Transport start(String name, String cluster, Reach reach) throws IOException {
-    Transport transport = new Transport(new Identity(cluster, name, members), reach);
-    transport.handle(
+  private Transport start(String name, String cluster, PartitionFilter reach) throws IOException {
+    Transport transport = new Transport(new TransportIdentity(cluster, name, members), reach);
+    transport.registerHandler(
         "echo",
         (from, bytes) ->
             CompletableFuture.completedFuture(
@@ -60,12 +60,12 @@ class TransportTest {
   }
 
   private Transport start(String name) throws IOException {
-    return start(name, "test", Reach.ALL);
+    return start(name, "test", PartitionFilter.ALLOW_ALL);
   }
 
   private static String echo(Transport from, String to) throws Exception {
     return new String(
-        from.ask(to, "echo", HI, SECOND).get(5, TimeUnit.SECONDS), StandardCharsets.UTF_8);
+        from.sendRequest(to, "echo", HI, SECOND).get(5, TimeUnit.SECONDS), StandardCharsets.UTF_8);
   }
 
   private static boolean echoes(Transport from, String to) {
@@ -78,7 +78,7 @@ class TransportTest {
   }
 
   private Socket connect(String to) throws IOException {
-    Identity.Endpoint where = members.get(to);
+    TransportIdentity.Endpoint where = members.get(to);
     // From the address of a member: others are not heard.
     InetAddress from = InetAddress.getByName(members.get("a").host());
     return new Socket(InetAddress.getByName(where.host()), where.port(), from, 0);
@@ -90,7 +90,7 @@ class TransportTest {
   }
 
   @Test
-  void aMemberIsAskedAndAnswersBothWays() throws Exception {
+  void membersExchangeRequestsInBothDirections() throws Exception {
     Transport a = start("a");
     Transport b = start("b");
     assertThat(echo(a, "b")).isEqualTo("a:hi");
@@ -98,29 +98,30 @@ class TransportTest {
   }
 
   @Test
-  void aFailureAndAnUnknownSubjectAreTold() throws Exception {
+  void returnsHandlerFailureAndUnknownSubjectAsErrors() throws Exception {
     Transport a = start("a");
     Transport b = start("b");
-    b.handle("boom", (from, bytes) -> CompletableFuture.failedFuture(new IOException("broken")));
-    assertThatThrownBy(() -> a.ask("b", "boom", HI, SECOND).get(5, TimeUnit.SECONDS))
+    b.registerHandler(
+        "boom", (from, bytes) -> CompletableFuture.failedFuture(new IOException("broken")));
+    assertThatThrownBy(() -> a.sendRequest("b", "boom", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageContaining("broken");
-    assertThatThrownBy(() -> a.ask("b", "nothing", HI, SECOND).get(5, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> a.sendRequest("b", "nothing", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasCauseInstanceOf(IllegalStateException.class)
         .hasMessageContainingAll("accept", "nothing");
     assertThat(echo(a, "b")).isEqualTo("a:hi");
   }
 
   @Test
-  void nobodyThereFailsAtOnceAndIsFoundOnceItIsThere() throws Exception {
+  void failsFastWhilePeerIsDownAndConnectsOnceItStarts() throws Exception {
     Transport a = start("a");
-    assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasCauseInstanceOf(ConnectException.class);
     start("b");
     await().atMost(Duration.ofSeconds(5)).until(() -> echoes(a, "b"));
   }
 
   @Test
-  void aMemberThatWasRestartedIsFoundAgain() throws Exception {
+  void reconnectsToRestartedMember() throws Exception {
     Transport a = start("a");
     Transport b = start("b");
     echo(a, "b");
@@ -131,14 +132,14 @@ class TransportTest {
   }
 
   @Test
-  void aPortThatNeverGreetsIsGivenUpAndTriedAgain() throws Exception {
+  void retriesConnectionAfterHandshakeTimeout() throws Exception {
     Transport a = start("a");
-    Identity.Endpoint where = members.get("b");
+    TransportIdentity.Endpoint where = members.get("b");
     try (ServerSocket mute =
         new ServerSocket(where.port(), 50, InetAddress.getByName(where.host()))) {
       assertThat(mute.isBound()).isTrue();
       assertThatThrownBy(
-              () -> a.ask("b", "echo", HI, Duration.ofSeconds(10)).get(8, TimeUnit.SECONDS))
+              () -> a.sendRequest("b", "echo", HI, Duration.ofSeconds(10)).get(8, TimeUnit.SECONDS))
           .hasCauseInstanceOf(ConnectException.class)
           .hasMessageContainingAll("respond", "handshake");
     }
@@ -147,13 +148,13 @@ class TransportTest {
   }
 
   @Test
-  void silenceIsATimeoutAndTheConnectionIsReplaced() throws Exception {
+  void replacesConnectionAfterRequestTimeout() throws Exception {
     AtomicBoolean cut = new AtomicBoolean();
     Transport a = start("a", "test", (from, to) -> !cut.get());
     start("b");
     echo(a, "b");
     cut.set(true);
-    assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasCauseInstanceOf(TimeoutException.class);
     cut.set(false);
     await().atMost(Duration.ofSeconds(5)).until(() -> echoes(a, "b"));
@@ -163,10 +164,10 @@ class TransportTest {
   }
 
   @Test
-  void anotherClusterIsRefusedByName() throws Exception {
-    Transport a = start("a", "elsewhere", Reach.ALL);
+  void rejectsPeerWithDifferentClusterName() throws Exception {
+    Transport a = start("a", "elsewhere", PartitionFilter.ALLOW_ALL);
     Transport b = start("b");
-    assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageMatching(".*cluster test\\b.*\\belsewhere\\b.*");
     assertThat(b.counters().snapshot()).containsEntry("strangers", 1L);
   }
@@ -176,16 +177,16 @@ class TransportTest {
     start("b");
     members.put("c", members.get("a"));
     Transport c = start("c");
-    assertThatThrownBy(() -> c.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> c.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageContaining("c is not a member");
   }
 
   @Test
-  void anAddressOfAnotherMemberIsRefused() throws Exception {
+  void rejectsConnectionThatReachesWrongMember() throws Exception {
     start("b");
     members.put("c", members.get("b"));
     Transport a = start("a");
-    assertThatThrownBy(() -> a.ask("c", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> a.sendRequest("c", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageContaining("is b, not c");
   }
 
@@ -200,7 +201,8 @@ class TransportTest {
 
   private static byte[] hello(String cluster, String from, String to) {
     var buffer =
-        new Hello(cluster, from, to).encode(io.netty.buffer.UnpooledByteBufAllocator.DEFAULT);
+        new HandshakeRequest(cluster, from, to)
+            .encode(io.netty.buffer.UnpooledByteBufAllocator.DEFAULT);
     byte[] bytes = new byte[buffer.readableBytes()];
     buffer.readBytes(bytes);
     buffer.release();
@@ -237,7 +239,7 @@ class TransportTest {
   }
 
   @Test
-  void whoDoesNotGreetIsDropped() throws Exception {
+  void closesConnectionThatSendsNoHandshake() throws Exception {
     start("b");
     try (Socket socket = connect("b")) {
       assertThat(readAll(socket)).isZero();
@@ -249,30 +251,32 @@ class TransportTest {
     Transport a = start("a");
     start("b");
     assertThatThrownBy(
-            () -> a.ask("b", "echo", new byte[Frame.MAX_BYTES], SECOND).get(5, TimeUnit.SECONDS))
+            () ->
+                a.sendRequest("b", "echo", new byte[TransportFrame.MAX_BYTES], SECOND)
+                    .get(5, TimeUnit.SECONDS))
         .hasCauseInstanceOf(IllegalArgumentException.class);
-    byte[] large = new byte[Frame.MAX_BYTES - 100];
-    assertThat(a.ask("b", "echo", large, SECOND).get(5, TimeUnit.SECONDS))
+    byte[] large = new byte[TransportFrame.MAX_BYTES - 100];
+    assertThat(a.sendRequest("b", "echo", large, SECOND).get(5, TimeUnit.SECONDS))
         .hasSize(large.length + 2);
   }
 
   @Test
-  void noMoreThanSoManyRequestsWait() throws Exception {
+  void limitsPendingRequests() throws Exception {
     Transport a = start("a");
     Transport b = start("b");
-    b.handle("never", (from, bytes) -> new CompletableFuture<>());
+    b.registerHandler("never", (from, bytes) -> new CompletableFuture<>());
     List<CompletableFuture<byte[]>> all = new ArrayList<>();
-    for (int i = 0; i < Outgoing.MAX_PENDING; i++) {
-      all.add(a.ask("b", "never", HI, Duration.ofSeconds(30)));
+    for (int i = 0; i < OutboundConnection.MAX_PENDING; i++) {
+      all.add(a.sendRequest("b", "never", HI, Duration.ofSeconds(30)));
     }
-    assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(1, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(1, TimeUnit.SECONDS))
         .hasMessageContaining("request queue");
     assertThat(all).noneMatch(CompletableFuture::isDone);
     assertThat(a.counters().snapshot()).containsEntry("full_links", 1L);
   }
 
   @Test
-  void aThousandStrangersWhoSayNothingKeepNoMemberOut() throws Exception {
+  void thousandIdleConnectionsDoNotBlockMember() throws Exception {
     Transport b = start("b");
     Transport a = start("a");
     List<Socket> open = new ArrayList<>();
@@ -285,7 +289,8 @@ class TransportTest {
           .atMost(Duration.ofSeconds(10))
           .until(
               () ->
-                  b.counters().snapshot().get("too_many_connections") >= 1000 - Lobby.MOST_UNKNOWN);
+                  b.counters().snapshot().get("too_many_connections")
+                      >= 1000 - InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
     } finally {
       for (Socket socket : open) {
         socket.close();
@@ -294,10 +299,10 @@ class TransportTest {
   }
 
   @Test
-  void ofOneMemberNoMoreThanSoManyConnectionsStayOpen() throws Exception {
+  void limitsConnectionsPerMember() throws Exception {
     Transport b = start("b");
     List<Socket> open = new ArrayList<>();
-    for (int i = 0; i < Lobby.MOST_OF_ONE + 1; i++) {
+    for (int i = 0; i < InboundConnectionLimiter.MAX_PER_MEMBER + 1; i++) {
       Socket socket = connect("b");
       open.add(socket);
       socket.getOutputStream().write(hello("test", "a", "b"));
@@ -312,7 +317,7 @@ class TransportTest {
   }
 
   @Test
-  void tlsToAPlainPortIsToldFromGarbage() throws Exception {
+  void distinguishesTlsOnPlainTextPortFromGarbage() throws Exception {
     Transport b = start("b");
     try (Socket socket = connect("b")) {
       socket.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3});
@@ -325,8 +330,8 @@ class TransportTest {
   }
 
   @Test
-  void aPortThatIsTakenIsAnError() throws Exception {
-    Identity.Endpoint where = members.get("b");
+  void startFailsWhenPortIsInUse() throws Exception {
+    TransportIdentity.Endpoint where = members.get("b");
     try (ServerSocket taken =
         new ServerSocket(where.port(), 1, InetAddress.getByName(where.host()))) {
       assertThat(taken.isBound()).isTrue();
@@ -336,39 +341,41 @@ class TransportTest {
   }
 
   @Test
-  void whoConnectsFromAnAddressThatIsNotAllowedIsToldSoAndCounted() throws Exception {
+  void rejectsAndCountsConnectionFromDisallowedAddress() throws Exception {
     Transport here = start("a");
-    members.put("c", new Identity.Endpoint("127.0.0.3", members.get("b").port()));
-    Transport stranger = new Transport(new Identity("test", "c", members), Reach.ALL);
+    members.put("c", new TransportIdentity.Endpoint("127.0.0.3", members.get("b").port()));
+    Transport stranger =
+        new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
     started.add(stranger);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
-    await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.outside() != null);
-    assertThat(stranger.outside()).contains("127.0.0.3").contains("cluster.allow");
+    await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.membershipRejection() != null);
+    assertThat(stranger.membershipRejection()).contains("127.0.0.3").contains("cluster.allow");
     assertThat(here.counters().snapshot().get("not_allowed")).isPositive();
   }
 
   @Test
-  void whoComesFromAnAllowedRangeHasToBeAMemberAllTheSame() throws Exception {
+  void peerFromAllowedRangeMustStillBeAMember() throws Exception {
     Transport here =
         new Transport(
-            new Identity("test", "a", members),
+            new TransportIdentity("test", "a", members),
             List.of(io.ssyncd.log.AddressRange.parse("127.0.0.0/30")),
-            Reach.ALL);
-    here.handle("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
+            PartitionFilter.ALLOW_ALL);
+    here.registerHandler("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
     here.start();
     started.add(here);
-    members.put("c", new Identity.Endpoint("127.0.0.3", members.get("b").port()));
-    Transport stranger = new Transport(new Identity("test", "c", members), Reach.ALL);
+    members.put("c", new TransportIdentity.Endpoint("127.0.0.3", members.get("b").port()));
+    Transport stranger =
+        new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
     started.add(stranger);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
-    await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.outside() != null);
-    assertThat(stranger.outside()).contains("c is not a member");
-    here.members(members);
+    await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.membershipRejection() != null);
+    assertThat(stranger.membershipRejection()).contains("c is not a member");
+    here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> echoes(stranger, "a"));
-    assertThat(stranger.outside()).isNull();
+    assertThat(stranger.membershipRejection()).isNull();
     // And out again.
     members.remove("c");
-    here.members(members);
+    here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
   }
 }

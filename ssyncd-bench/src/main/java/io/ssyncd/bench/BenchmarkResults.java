@@ -1,0 +1,62 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Collects named measurements over several benchmark rounds, and reports each median together with
+ * the individual values.
+ */
+final class BenchmarkResults {
+  private final Map<String, List<Double>> values = new LinkedHashMap<>();
+
+  void add(String name, double value) {
+    values.computeIfAbsent(name, unused -> new ArrayList<>()).add(value);
+    System.err.println("bench:   " + name + " " + rounded(value));
+  }
+
+  /** Returns the median of the named measurement, or NaN if it has no values. */
+  double median(String name) {
+    List<Double> sorted = values.getOrDefault(name, List.of()).stream().sorted().toList();
+    int middle = sorted.size() / 2;
+    if (sorted.isEmpty()) {
+      return Double.NaN;
+    }
+    return sorted.size() % 2 == 1
+        ? sorted.get(middle)
+        : (sorted.get(middle - 1) + sorted.get(middle)) / 2;
+  }
+
+  /**
+   * Writes the median of each measurement to the JSON object, and the individual values to its
+   * {@code rounds} field.
+   */
+  void write(ObjectNode to) {
+    values.keySet().forEach(name -> to.put(name, rounded(median(name))));
+    ObjectNode rounds = to.putObject("rounds");
+    values.forEach(
+        (name, all) -> {
+          ArrayNode each = rounds.putArray(name);
+          all.forEach(value -> each.add(rounded(value)));
+        });
+  }
+
+  /**
+   * Writes the ratio of the medians of two measurements, rounded to two decimals. Writes nothing if
+   * either measurement is missing.
+   */
+  void writeRatio(ObjectNode to, String name, String numerator, String denominator) {
+    double ratio = median(numerator) / median(denominator);
+    if (!Double.isNaN(ratio)) {
+      to.put(name, Math.round(ratio * 100) / 100.0);
+    }
+  }
+
+  static double rounded(double value) {
+    return value >= 1000 ? Math.round(value) : Math.round(value * 1000) / 1000.0;
+  }
+}

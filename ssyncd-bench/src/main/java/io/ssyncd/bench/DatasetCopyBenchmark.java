@@ -1,0 +1,174 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+
+/**
+ * Measures how long it takes to replicate a 1 GB btrfs dataset from the leader to both followers
+ * over TLS, and the effect on session latency. The baseline is two plain pipes from {@code btrfs
+ * send} to {@code btrfs receive}. Each copy uses new file systems and daemons, and ends when the
+ * receivers have synced to disk.
+ */
+final class DatasetCopyBenchmark {
+  private static final String SET = "bench";
+  private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
+  private static final long DISK_BYTES = 3L << 30;
+  private static final int RATE = 1_000;
+  private static final int SECONDS = 5;
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
+  private enum CopyMethod {
+    PIPE("pipe"),
+    UNLIMITED("unlimited"),
+    LIMITED("limited");
+
+    private final String word;
+
+    CopyMethod(String word) {
+      this.word = word;
+    }
+  }
+
+  private final Path directory;
+  private final BenchmarkResults rounds = new BenchmarkResults();
+
+  DatasetCopyBenchmark(Path directory) {
+    this.directory = directory;
+  }
+
+  void run(int count, ObjectNode out) throws IOException {
+    for (int i = 1; i <= count; i++) {
+      System.err.println("bench: data, round " + i + " of " + count);
+      for (CopyMethod method : CopyMethod.values()) {
+        Path round = Files.createDirectory(directory.resolve("data"));
+        try (DataHost one = DataHost.btrfs(round.resolve("1"), DISK_BYTES);
+            DataHost two = DataHost.btrfs(round.resolve("2"), DISK_BYTES);
+            DataHost three = DataHost.btrfs(round.resolve("3"), DISK_BYTES);
+            DaemonCluster cluster = cluster(round, List.of(one, two, three), method)) {
+          measure(cluster, List.of(one, two, three), method);
+        }
+        SystemBench.deleteRecursively(round);
+      }
+    }
+    rounds.write(out);
+    rounds.writeRatio(out, "unlimitedToPipe", "unlimitedS", "pipeS");
+  }
+
+  private static DaemonCluster cluster(Path round, List<DataHost> disks, CopyMethod method) {
+    // All Raft logs and dataset replicas share one disk. The long election timeout makes a stalled
+    // fsync show as latency instead of causing an election.
+    ClusterSpec spec =
+        SystemBench.threeMemberSpec(round)
+            .tls()
+            .slowPounds()
+            .electionTimeout(Duration.ofSeconds(5));
+    if (method == CopyMethod.UNLIMITED) {
+      spec.addConfigLine("data.limit = off");
+    }
+    List<Host> hosts = new ArrayList<>();
+    for (Host host : Host.onLoopback(disks.size())) {
+      DataHost disk = disks.get(hosts.size());
+      spec.addMemberConfigLine(
+          MEMBERS.get(hosts.size()),
+          "data.sets.%s { btrfs = \"%2$s/live\", copies = \"%2$s/copies\" }"
+              .formatted(SET, disk.mountPoint()));
+      hosts.add(new Host(host.address(), disk.commandPrefix()));
+    }
+    return spec.onHosts(hosts).build();
+  }
+
+  private void measure(DaemonCluster cluster, List<DataHost> disks, CopyMethod method)
+      throws IOException {
+    runShell(
+        disks.get(0),
+        "btrfs subvolume create live; head -c 1GB /dev/urandom | split -b 1MB - live/; sync -f .");
+    cluster.startPounds().start().awaitLeader();
+    cluster.members().get(0).runCtl("switch", "master").assertSuccess();
+    DaemonMember leader = cluster.awaitLeader();
+    ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
+    latency.measure("warm", RATE, SECONDS);
+    recordLatency("alone", latency.measure("alone", RATE, SECONDS).toAll());
+
+    long start = System.nanoTime();
+    CompletableFuture<Double> copied =
+        runInBackground(() -> copy(cluster.members(), leader, disks, method))
+            .thenApply(unused -> LatencyBenchmark.secondsSince(start));
+    // Measure latency one second at a time, because samples taken after the copy has finished would
+    // improve the percentiles.
+    LatencySamples meanwhile = new LatencySamples(new long[0]);
+    for (int i = 0; !copied.isDone(); i++) {
+      meanwhile = meanwhile.concat(latency.measure("copy" + i, RATE, 1).toAll());
+    }
+    rounds.add(method.word + "S", copied.join());
+    recordLatency(method.word, meanwhile);
+    disks.forEach(disk -> runShell(disk, "[ $(find . -type f -size 1000000c | wc -l) -ge 1000 ]"));
+  }
+
+  private void recordLatency(String name, LatencySamples latency) {
+    rounds.add(name + "P50Ms", latency.percentileMs(50));
+    rounds.add(name + "P99Ms", latency.percentileMs(99));
+  }
+
+  private static void copy(
+      List<DaemonMember> members, DaemonMember leader, List<DataHost> disks, CopyMethod method) {
+    int leaderIndex = members.indexOf(leader);
+    DataHost from = disks.get(leaderIndex);
+    if (method == CopyMethod.PIPE) {
+      runShell(from, "btrfs subvolume snapshot -r live sent");
+    } else {
+      sendDatasetCommand(leader, "data-start");
+    }
+    IntStream.range(0, members.size())
+        .filter(i -> i != leaderIndex)
+        .mapToObj(i -> runInBackground(() -> receive(from, members.get(i), disks.get(i), method)))
+        .toList()
+        .forEach(CompletableFuture::join);
+  }
+
+  private static void receive(DataHost from, DaemonMember member, DataHost to, CopyMethod method) {
+    if (method == CopyMethod.PIPE) {
+      runShell(
+          to,
+          "'%s' btrfs send -q '%s/sent' | btrfs receive -q ."
+              .formatted(String.join("' '", from.commandPrefix()), from.mountPoint()));
+    } else {
+      sendDatasetCommand(member, "data-pull");
+    }
+    runShell(to, "sync -f .");
+  }
+
+  private static CompletableFuture<Void> runInBackground(Runnable work) {
+    return CompletableFuture.runAsync(work, task -> new Thread(task, "bench-copy").start());
+  }
+
+  private static void runShell(DataHost on, String line) {
+    on.run("sh", "-ec", "cd \"$0\"; " + line, on.mountPoint().toString()).assertSuccess();
+  }
+
+  private static void sendDatasetCommand(DaemonMember member, String verb) {
+    try {
+      ControlCall.Reply reply =
+          ControlCall.send(
+              member.controlSocket(), ControlCall.request(verb).put("set", SET), TIMEOUT);
+      if (reply.exit() != 0) {
+        throw new IOException(verb + ": " + reply.error() + member.describe());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

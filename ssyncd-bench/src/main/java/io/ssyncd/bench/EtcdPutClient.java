@@ -1,0 +1,175 @@
+package io.ssyncd.bench;
+
+import java.io.BufferedInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
+import java.util.Set;
+
+/**
+ * Sends concurrent put requests to etcd over one connection. It implements only the necessary parts
+ * of HTTP/2 and gRPC, so that it takes little CPU from etcd. Not thread-safe.
+ */
+final class EtcdPutClient implements AutoCloseable {
+  private static final int DATA = 0;
+  private static final int HEADERS = 1;
+  private static final int RESET = 3;
+  private static final int SETTINGS = 4;
+  private static final int PING = 6;
+  private static final int GO_AWAY = 7;
+  private static final int WINDOW_UPDATE = 8;
+  private static final int END_STREAM = 1;
+  private static final int ACK = 1;
+  private static final int END_HEADERS = 4;
+
+  /** The initial HTTP/2 flow control window of a connection, in bytes. */
+  private static final int WINDOW = 65_535;
+
+  /** The value of every put. It is about as long as the value of an ssyncd session record. */
+  private static final byte[] VALUE =
+      "1/0/3 10.0.0.17 17666666".getBytes(StandardCharsets.US_ASCII);
+
+  private final Socket socket;
+  private final DataInputStream in;
+  private final OutputStream out;
+  private final ByteArrayOutputStream pending = new ByteArrayOutputStream();
+  private final byte[] headers;
+  private final Set<Integer> streamsWithResponse = new HashSet<>();
+  private long window = WINDOW;
+  private int stream = 1;
+
+  EtcdPutClient(InetSocketAddress address) throws IOException {
+    socket = new Socket(address.getAddress(), address.getPort());
+    socket.setTcpNoDelay(true);
+    in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 64 * 1024));
+    out = socket.getOutputStream();
+    headers = encodeHeaders(address.getHostString());
+    pending.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+    queueFrame(SETTINGS, 0, 0, new byte[0]);
+    // Enlarge the receive window to its maximum, so that all responses of a run fit without further
+    // window updates.
+    queueFrame(
+        WINDOW_UPDATE, 0, 0, ByteBuffer.allocate(4).putInt(Integer.MAX_VALUE - WINDOW).array());
+  }
+
+  /**
+   * Encodes the request headers in HPACK, using only static table indexes and literal strings
+   * without Huffman coding.
+   */
+  private static byte[] encodeHeaders(String authority) {
+    ByteArrayOutputStream to = new ByteArrayOutputStream();
+    to.writeBytes(
+        new byte[] {
+          (byte) 0x83, (byte) 0x86, 0x04
+        }); // The HPACK static table indexes of ":method: POST", ":scheme: http" and the header
+    // name
+    // ":path".
+    writeHpackString(to, "/etcdserverpb.KV/Put");
+    to.write(0x01); // 0x01 is the HPACK static table index of the header name ":authority".
+    writeHpackString(to, authority);
+    to.writeBytes(
+        new byte[] {
+          0x0f, 0x10
+        }); // 0x0f 0x10 encodes the HPACK static table index of the header name "content-type".
+    writeHpackString(to, "application/grpc");
+    to.write(0x00);
+    writeHpackString(to, "te");
+    writeHpackString(to, "trailers");
+    return to.toByteArray();
+  }
+
+  private static void writeHpackString(ByteArrayOutputStream to, String text) {
+    byte[] bytes = text.getBytes(StandardCharsets.US_ASCII);
+    to.write(bytes.length);
+    to.writeBytes(bytes);
+  }
+
+  /**
+   * Puts the keys numbered from {@code first} to {@code end} (exclusive) in increments of {@code
+   * step}, and waits for all responses.
+   *
+   * @throws IOException if etcd rejects a put
+   */
+  void putKeys(SessionKeyGenerator keys, int first, int step, int end, int maxInFlight)
+      throws IOException {
+    int next = first;
+    int inFlight = 0;
+    while (next < end || inFlight > 0) {
+      while (next < end && inFlight < maxInFlight && window > WINDOW / 2) {
+        put(keys.key(next));
+        next += step;
+        inFlight++;
+      }
+      // Flush only after all received data has been read, so that outgoing frames are batched.
+      if (in.available() == 0) {
+        pending.writeTo(out);
+        pending.reset();
+      }
+      if (readFrame()) {
+        inFlight--;
+      }
+    }
+  }
+
+  private void put(String key) {
+    byte[] name = key.getBytes(StandardCharsets.US_ASCII);
+    int length = 2 + name.length + 2 + VALUE.length;
+    ByteBuffer message = ByteBuffer.allocate(5 + length).put((byte) 0).putInt(length);
+    message.put((byte) 0x0a).put((byte) name.length).put(name);
+    message.put((byte) 0x12).put((byte) VALUE.length).put(VALUE);
+    queueFrame(HEADERS, END_HEADERS, stream, headers);
+    queueFrame(DATA, END_STREAM, stream, message.array());
+    window -= message.capacity();
+    stream += 2;
+  }
+
+  private void queueFrame(int type, int flags, int streamId, byte[] payload) {
+    ByteBuffer head = ByteBuffer.allocate(9);
+    head.putInt(payload.length << 8 | type).put((byte) flags).putInt(streamId);
+    pending.writeBytes(head.array());
+    pending.writeBytes(payload);
+  }
+
+  /** Reads one HTTP/2 frame. Returns true if the frame completes a put. */
+  private boolean readFrame() throws IOException {
+    int head = in.readInt();
+    int flags = in.readUnsignedByte();
+    int streamId = in.readInt();
+    byte[] payload = new byte[head >>> 8];
+    in.readFully(payload);
+    switch (head & 0xff) {
+      case DATA -> streamsWithResponse.add(streamId);
+      case HEADERS -> {
+        if ((flags & END_STREAM) != 0) {
+          // A gRPC error response has trailers without a preceding DATA frame.
+          if (!streamsWithResponse.remove(streamId)) {
+            throw new IOException("etcd refused a put");
+          }
+          return true;
+        }
+      }
+      case WINDOW_UPDATE -> window += streamId == 0 ? ByteBuffer.wrap(payload).getInt() : 0;
+      case SETTINGS, PING -> {
+        if ((flags & ACK) == 0) {
+          queueFrame(head & 0xff, ACK, 0, (head & 0xff) == PING ? payload : new byte[0]);
+        }
+      }
+      case RESET, GO_AWAY -> throw new IOException("etcd gave up a connection or a put");
+      default -> {
+        // Other frame types do not affect put requests.
+      }
+    }
+    return false;
+  }
+
+  @Override
+  public void close() throws IOException {
+    socket.close();
+  }
+}

@@ -1,0 +1,108 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.awaitility.Awaitility;
+
+/**
+ * Measures how long clients are without service when the serving balancer crashes, and whether they
+ * reach their previous backends afterwards.
+ */
+final class FailoverBenchmark {
+  /** The number of successful responses after which the service counts as available. */
+  private static final int REQUIRED_RESPONSES = 150;
+
+  /**
+   * The client timeout is short, so that a gap between responses measures the outage and not a
+   * waiting client.
+   */
+  private static final Duration CLIENT_TIMEOUT = Duration.ofMillis(250);
+
+  private static final double NANOS_PER_MS = 1e6;
+
+  private final Path directory;
+
+  FailoverBenchmark(Path directory) {
+    this.directory = directory;
+  }
+
+  /** Runs the benchmark for each number of sessions. Returns true if no client changed backends. */
+  boolean run(int[] sizes, int rounds, ObjectNode out) throws IOException, InterruptedException {
+    out.put("pound", ServingPound.usesRealPound() ? "real" : "stand-in");
+    long totalMoved = 0;
+    for (int size : sizes) {
+      BenchmarkResults results = new BenchmarkResults();
+      long moved = 0;
+      for (int round = 1; round <= rounds; round++) {
+        System.err.println("bench: " + size + " sessions, round " + round);
+        moved += runRound(directory.resolve("f" + size + "-" + round), size, results);
+      }
+      ObjectNode each = out.withArray("sizes").addObject();
+      each.put("sessions", size);
+      each.put("atAnotherBackend", moved);
+      results.write(each);
+      totalMoved += moved;
+    }
+    return totalMoved == 0;
+  }
+
+  private static long runRound(Path directory, int sessions, BenchmarkResults results)
+      throws IOException, InterruptedException {
+    try (FailoverCluster balancers = new FailoverCluster(directory, sessions)) {
+      DaemonMember serving = balancers.start();
+      try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
+        awaitServed(clients, Instant.now());
+        Instant crashTime = Instant.now();
+        balancers.crash(serving);
+        JsonNode change = balancers.awaitFailover();
+        awaitServed(clients, Instant.now());
+        List<FailoverClients.Response> answers = clients.responses();
+        Instant last = recordLongestOutage(answers, crashTime, results);
+        Instant elected = Instant.parse(change.path("at").asText());
+        results.add("electedMs", millisBetween(last, elected));
+        results.add(
+            "writtenMs", millisBetween(last, elected) + change.path("verifiedMs").asDouble());
+        results.add(
+            "addressMs", millisBetween(last, elected) + change.path("ingestingMs").asDouble());
+        return answers.stream().filter(answer -> !answer.fromExpectedBackend()).count();
+      }
+    }
+  }
+
+  static void awaitServed(FailoverClients clients, Instant since) {
+    Awaitility.await("clients are served")
+        .atMost(DaemonCluster.TIMEOUT)
+        .until(() -> clients.countResponsesSince(since) >= REQUIRED_RESPONSES);
+  }
+
+  /**
+   * Records the longest gap between two responses that ends after the crash. Returns the time at
+   * which the gap began.
+   */
+  private static Instant recordLongestOutage(
+      List<FailoverClients.Response> answers, Instant crashTime, BenchmarkResults results) {
+    Instant began = crashTime;
+    double longest = 0;
+    for (int i = 1; i < answers.size(); i++) {
+      Instant last = answers.get(i - 1).at();
+      Instant next = answers.get(i).at();
+      if (next.isAfter(crashTime) && millisBetween(last, next) > longest) {
+        longest = millisBetween(last, next);
+        began = last;
+      }
+    }
+    results.add("withoutServiceMs", longest);
+    return began;
+  }
+
+  private static double millisBetween(Instant from, Instant to) {
+    return Duration.between(from, to).toNanos() / NANOS_PER_MS;
+  }
+}

@@ -1,0 +1,99 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Measures session replication latency while a file set is replicated to all members for the first
+ * time.
+ */
+final class FileSetInitialSyncBenchmark {
+  private static final String SET = "bench";
+  private static final int FILES = 10_000;
+  private static final int FILE_BYTES = 10_000;
+  private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
+
+  /**
+   * The duration of the warm-up and of the baseline run without file replication. It is about as
+   * long as the run with file replication, because a p99 depends on the run's length.
+   */
+  private static final int SECONDS = 20;
+
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
+  private final Path directory;
+  private final BenchmarkResults rounds = new BenchmarkResults();
+
+  FileSetInitialSyncBenchmark(Path directory) {
+    this.directory = directory;
+  }
+
+  void run(int count, ObjectNode out) throws IOException {
+    for (int i = 1; i <= count; i++) {
+      System.err.println("bench: filling, round " + i + " of " + count);
+      runRound(Files.createDirectory(directory.resolve("filling" + i)));
+    }
+    rounds.write(out);
+  }
+
+  private void runRound(Path round) throws IOException {
+    ClusterSpec spec = SystemBench.threeMemberSpec(round.resolve("ssyncd")).slowPounds();
+    for (String member : List.of("lb1", "lb2", "lb3")) {
+      Path own = Files.createDirectory(round.resolve(member));
+      spec.addMemberConfigLine(
+          member, "files.sets." + SET + " { path = \"" + own + "\", collect = by-hand }");
+    }
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
+      latency.measure("warm", RATE, SECONDS);
+      ReplicationLatencyProbe.Latencies alone = latency.measure("alone", RATE, SECONDS);
+      rounds.add("aloneP50Ms", alone.toAll().percentileMs(50));
+      rounds.add("aloneP99Ms", alone.toAll().percentileMs(99));
+
+      createRandomFiles(round.resolve(leader.name()));
+      long start = System.nanoTime();
+      CompletableFuture<Double> written =
+          CompletableFuture.supplyAsync(() -> publishFileSet(leader))
+              .thenApply(ExternalCommand.Result::assertSuccess)
+              .thenApply(unused -> LatencyBenchmark.secondsSince(start));
+      ReplicationLatencyProbe.Latencies filling =
+          latency.measure("filling", RATE, (int) TIMEOUT.toSeconds(), written::isDone);
+      rounds.add("fillingP50Ms", filling.toAll().percentileMs(50));
+      rounds.add("fillingP99Ms", filling.toAll().percentileMs(99));
+      rounds.add("p99Ratio", filling.toAll().percentileMs(99) / alone.toAll().percentileMs(99));
+      rounds.add("filledS", written.join());
+    }
+    SystemBench.deleteRecursively(round);
+  }
+
+  /**
+   * Runs {@code ssyncdctl files write}, which blocks until the new version is accepted or rejected.
+   */
+  private static ExternalCommand.Result publishFileSet(DaemonMember member) {
+    String tool = Distribution.currentBuild().ssyncdctl().toString();
+    String socket = member.controlSocket().toString();
+    return ExternalCommand.run(
+        Path.of("."), List.of(tool, "--socket", socket, "files", "write", SET), TIMEOUT);
+  }
+
+  private static void createRandomFiles(Path set) throws IOException {
+    Random random = new Random(1);
+    byte[] bytes = new byte[FILE_BYTES];
+    for (int i = 0; i < FILES; i++) {
+      random.nextBytes(bytes);
+      Files.write(set.resolve("f" + i), bytes);
+    }
+  }
+}

@@ -1,0 +1,268 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Times the life of a btrfs dataset of many small files with default settings: the start, the first
+ * copy, a small change, a planned handover, a failover, and the return of the killed member. The
+ * contents are verified between the timed phases.
+ */
+final class LargeDatasetBenchmark {
+  private static final String SET = "bench";
+  private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
+  private static final int FILE_BYTES = 10_000;
+  private static final int FILES_PER_DIRECTORY = 1_000;
+  private static final int CHANGED_FILES = 100;
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
+
+  /** The unit of the CPU times in /proc/PID/stat. */
+  private static final double TICKS_PER_SECOND = 100;
+
+  private final DaemonCluster cluster;
+  private final List<DataHost> disks;
+  private final BenchmarkResults rounds;
+
+  /** CPU seconds of all daemons, and of their child processes that have ended. */
+  private record CpuTime(double daemons, double children) {}
+
+  private LargeDatasetBenchmark(
+      DaemonCluster cluster, List<DataHost> disks, BenchmarkResults rounds) {
+    this.cluster = cluster;
+    this.disks = disks;
+    this.rounds = rounds;
+  }
+
+  /** Runs {@code count} rounds. The number of files is rounded up to whole directories. */
+  static void run(Path directory, int files, int count, ObjectNode out) throws IOException {
+    int directories = (files + FILES_PER_DIRECTORY - 1) / FILES_PER_DIRECTORY;
+    long diskBytes = (1L << 30) + 3L * files * FILE_BYTES;
+    BenchmarkResults rounds = new BenchmarkResults();
+    for (int i = 1; i <= count; i++) {
+      System.err.println("bench: large dataset, round " + i + " of " + count);
+      Path round = Files.createDirectory(directory.resolve("large"));
+      try (DataHost one = DataHost.btrfs(round.resolve("1"), diskBytes);
+          DataHost two = DataHost.btrfs(round.resolve("2"), diskBytes);
+          DataHost three = DataHost.btrfs(round.resolve("3"), diskBytes);
+          DaemonCluster cluster = cluster(round, List.of(one, two, three))) {
+        new LargeDatasetBenchmark(cluster, List.of(one, two, three), rounds).measure(directories);
+      }
+      SystemBench.deleteRecursively(round);
+    }
+    out.put("files", directories * FILES_PER_DIRECTORY);
+    out.put("bytes", (long) directories * FILES_PER_DIRECTORY * FILE_BYTES);
+    rounds.write(out);
+  }
+
+  private static DaemonCluster cluster(Path round, List<DataHost> disks) {
+    ClusterSpec spec = SystemBench.spec(round).defaultElectionTimeout().tls();
+    List<Host> hosts = new ArrayList<>();
+    for (Host host : Host.onLoopback(disks.size())) {
+      DataHost disk = disks.get(hosts.size());
+      // Otherwise each verification would change the access time of every file.
+      runShell(disk, "mount -o remount,noatime \"$PWD\"");
+      spec.addMemberConfigLine(
+          MEMBERS.get(hosts.size()),
+          "data.sets.%s { btrfs = \"%2$s/live\", copies = \"%2$s/copies\" }"
+              .formatted(SET, disk.mountPoint()));
+      hosts.add(new Host(host.address(), disk.commandPrefix()));
+    }
+    return spec.onHosts(hosts).build();
+  }
+
+  private void measure(int directories) throws IOException {
+    DaemonMember first = cluster.members().get(0);
+    runShell(disk(first), "btrfs subvolume create live");
+    for (int i = 0; i < directories; i++) {
+      writeFiles(first, "d" + i, FILES_PER_DIRECTORY);
+    }
+    runShell(disk(first), "sync -f .");
+    String checksum = checksum(first, "live");
+    cluster.start().awaitLeader();
+    request(first, switchToMaster());
+    measureFirstCopy(first);
+    verifyCopies(checksum);
+
+    DaemonMember leader = awaitServing();
+    checksum = overwriteFiles(leader);
+    time("changeS", () -> replicate(leader));
+    verifyCopies(checksum);
+
+    DaemonMember old = awaitServing();
+    DaemonMember successor =
+        cluster.members().stream().filter(m -> m != old).findFirst().orElseThrow();
+    checksum = overwriteFiles(old);
+    time("handoverS", () -> request(successor, switchToMaster()));
+    verify(awaitServing(), "live", checksum);
+    awaitCopies();
+
+    DaemonMember victim = awaitServing();
+    time(
+        "failoverS",
+        () -> {
+          victim.kill();
+          awaitServing();
+        });
+    verify(awaitServing(), "live", checksum);
+
+    checksum = overwriteFiles(awaitServing());
+    request(awaitServing(), datasetRequest("data-snapshot"));
+    time(
+        "rejoinS",
+        () -> {
+          victim.start();
+          awaitCopies();
+        });
+    verifyCopies(checksum);
+  }
+
+  private void measureFirstCopy(DaemonMember leader) throws IOException {
+    time("startS", () -> request(leader, datasetRequest("data-start")));
+    long term = term();
+    CpuTime before = cpuTime();
+    time("firstCopyS", this::awaitCopies);
+    CpuTime after = cpuTime();
+    rounds.add("firstCopyDaemonCpuS", after.daemons() - before.daemons());
+    rounds.add("firstCopyBtrfsCpuS", after.children() - before.children());
+    rounds.add("firstCopyElections", (double) (term() - term));
+  }
+
+  /** Overwrites some files of the live dataset and returns its new checksum. */
+  private String overwriteFiles(DaemonMember live) {
+    writeFiles(live, "d0", CHANGED_FILES);
+    return checksum(live, "live");
+  }
+
+  private void writeFiles(DaemonMember member, String directory, int count) {
+    runShell(
+        disk(member),
+        "mkdir -p live/%s; head -c %d /dev/urandom | split -d -a 4 -b %d - live/%1$s/"
+            .formatted(directory, count * FILE_BYTES, FILE_BYTES));
+  }
+
+  private void replicate(DaemonMember leader) {
+    request(leader, datasetRequest("data-snapshot"));
+    awaitCopies();
+  }
+
+  private DaemonMember awaitServing() {
+    return cluster.await("the dataset is live on the leader", this::findServingLeader);
+  }
+
+  private Optional<DaemonMember> findServingLeader() {
+    return cluster.running().stream()
+        .filter(
+            member -> {
+              JsonNode status = status(member);
+              JsonNode set = status.path("data").path(0);
+              return status.path("state").asText().equals("INGESTING")
+                  && set.path("live").asText().equals(member.name())
+                  && set.path("serving").asBoolean();
+            })
+        .findFirst();
+  }
+
+  private void awaitCopies() {
+    cluster.awaitThat(
+        "both standbys have the newest generation",
+        () ->
+            findServingLeader()
+                .map(leader -> status(leader).path("data").path(0).path("copies"))
+                .filter(copies -> copies.findValuesAsText("state").equals(List.of("same", "same")))
+                .isPresent());
+  }
+
+  private void verifyCopies(String expected) {
+    DaemonMember leader = awaitServing();
+    String generation = status(leader).path("data").path(0).path("generation").asText();
+    for (DaemonMember member : cluster.members()) {
+      if (member != leader) {
+        verify(member, "copies/" + SET + "@ssyncd-" + generation, expected);
+      }
+    }
+  }
+
+  private void verify(DaemonMember member, String directory, String expected) {
+    if (!checksum(member, directory).equals(expected)) {
+      throw new IllegalStateException(
+          directory + " on " + member.name() + " differs from the files that were written");
+    }
+  }
+
+  /** Returns a checksum over the name, size and CRC of every file in the directory. */
+  private String checksum(DaemonMember member, String directory) {
+    return runShell(
+        disk(member), "cd " + directory + "; find . -type f -exec cksum {} + | sort | sha256sum");
+  }
+
+  private long term() {
+    return cluster.statuses().stream().mapToLong(s -> s.path("term").asLong()).max().orElseThrow();
+  }
+
+  private CpuTime cpuTime() throws IOException {
+    long own = 0;
+    long children = 0;
+    for (DaemonMember member : cluster.members()) {
+      String stat = Files.readString(Path.of("/proc/" + member.daemon().pid() + "/stat"));
+      // After the command name, index 11 is utime, followed by stime, cutime and cstime.
+      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+      own += Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
+      children += Long.parseLong(fields[13]) + Long.parseLong(fields[14]);
+    }
+    return new CpuTime(own / TICKS_PER_SECOND, children / TICKS_PER_SECOND);
+  }
+
+  private void time(String name, Runnable phase) {
+    long start = System.nanoTime();
+    phase.run();
+    rounds.add(name, LatencyBenchmark.secondsSince(start));
+  }
+
+  private DataHost disk(DaemonMember member) {
+    return disks.get(cluster.members().indexOf(member));
+  }
+
+  private static JsonNode status(DaemonMember member) {
+    return member.status().orElse(MissingNode.getInstance());
+  }
+
+  private static ObjectNode switchToMaster() {
+    return ControlCall.request("switch").put("to", "master");
+  }
+
+  private static ObjectNode datasetRequest(String verb) {
+    return ControlCall.request(verb).put("set", SET);
+  }
+
+  private void request(DaemonMember member, ObjectNode request) {
+    try {
+      ControlCall.Reply reply = ControlCall.send(member.controlSocket(), request, TIMEOUT);
+      if (reply.exit() != 0) {
+        throw new IllegalStateException(request + ": " + reply.error() + cluster.describe());
+      }
+    } catch (IOException e) {
+      throw new IllegalStateException(request + " got no response" + cluster.describe(), e);
+    }
+  }
+
+  private static String runShell(DataHost host, String script) {
+    List<String> command = new ArrayList<>(host.commandPrefix());
+    command.addAll(List.of("sh", "-ec", "cd \"$0\"; " + script, host.mountPoint().toString()));
+    return ExternalCommand.run(Path.of("."), command, TIMEOUT).assertSuccess().out();
+  }
+}

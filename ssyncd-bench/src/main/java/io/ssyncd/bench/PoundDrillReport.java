@@ -1,0 +1,80 @@
+package io.ssyncd.bench;
+
+import io.ssyncd.bench.DrillClients.MovedClient;
+import io.ssyncd.testkit.FarmChange;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/** Collects and prints which clients changed backends at each step of the Pound drill. */
+final class PoundDrillReport {
+  private static final int EXAMPLES = 3;
+
+  private final List<FarmChange> changes;
+  private final DrillClients clients;
+  private final List<Step> steps = new ArrayList<>();
+
+  /**
+   * The result of one drill step, after which the clients repeated their requests.
+   *
+   * @param testedFarms the farms whose clients sent requests
+   */
+  private record Step(String name, List<FarmChange> testedFarms, List<MovedClient> moved) {
+    List<MovedClient> movedClients(FarmChange change) {
+      return moved.stream().filter(one -> one.client().change().equals(change)).toList();
+    }
+
+    String formatMovedCount(FarmChange change) {
+      return testedFarms.contains(change) ? Integer.toString(movedClients(change).size()) : "-";
+    }
+  }
+
+  PoundDrillReport(List<FarmChange> changes, DrillClients clients) {
+    this.changes = changes;
+    this.clients = clients;
+  }
+
+  /** Records the clients that changed backends in a drill step. */
+  void addStep(String step, List<FarmChange> testedFarms, List<MovedClient> moved) {
+    steps.add(new Step(step, testedFarms, moved));
+  }
+
+  /** Prints the report. Returns true if no client wrongly changed backends. */
+  boolean print(PrintStream out) {
+    out.println(
+        """
+
+        Clients that reached another backend than before, though theirs is still there: after the
+        leader's Pound was restarted with the changed file, after the leader's death, and after its
+        return. FREE may move: their backend was taken out, or serves outside of listeners.
+        """);
+    out.printf("%-22s %8s %8s", "CASE", "CLIENTS", "FREE");
+    steps.forEach(step -> out.printf(" %8s", step.name().toUpperCase(Locale.ROOT)));
+    out.println();
+    for (FarmChange change : changes) {
+      out.printf(
+          "%-22s %8d %8d",
+          change.name(), clients.clientCount(change), clients.countAllowedToMove(change));
+      steps.forEach(step -> out.printf(" %8s", step.formatMovedCount(change)));
+      out.println();
+    }
+    steps.forEach(step -> changes.forEach(change -> printExamples(step, change, out)));
+    return steps.stream().allMatch(step -> step.moved().isEmpty());
+  }
+
+  private static void printExamples(Step step, FarmChange change, PrintStream out) {
+    step.movedClients(change).stream()
+        .limit(EXAMPLES)
+        .forEach(
+            one ->
+                out.printf(
+                    "%s, %s: %s of %s had %s, reached %s%n",
+                    change.name(),
+                    step.name(),
+                    one.client().key(),
+                    one.client().service().path(),
+                    one.had(),
+                    one.reached()));
+  }
+}

@@ -1,0 +1,113 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.recent.Conntrack;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.source.recent.RecentConfig;
+import io.ssyncd.source.recent.RecentSource;
+import io.ssyncd.testkit.ClientNetwork;
+import io.ssyncd.testkit.TableIntake;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Measures the time from a new client's first packet, sent between two network namespaces, until
+ * its xt_recent entry is ingested. The poll interval is one second. The benchmark runs once with
+ * conntrack events and once with polling alone.
+ */
+final class RecentDetectionBenchmark {
+  private static final int CLIENTS = 60;
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  private RecentDetectionBenchmark() {}
+
+  static void run(Path directory, ObjectNode out) throws IOException, InterruptedException {
+    out.put("clients", CLIENTS).put("intervalMs", INTERVAL.toMillis());
+    run(directory, true, out.putObject("withConntrackMs"));
+    run(directory, false, out.putObject("byPollingMs"));
+  }
+
+  private static void run(Path directory, boolean conntrack, ObjectNode out)
+      throws IOException, InterruptedException {
+    TableIntake intake = new TableIntake();
+    try (ClientNetwork network = ClientNetwork.of(CLIENTS + 1)) {
+      network.balancer().createRecentTable("T", false);
+      RecentSource source =
+          new RecentSource(
+              new KernelTables(
+                  RecentConfig.defaults()
+                      .withProcDir(network.balancer().recentTablesDirectory())
+                      .withInterval(INTERVAL)
+                      .withConntrack(
+                          conntrack
+                              ? Conntrack.by(network.writeConntrackWrapper(directory))
+                              : Conntrack.OFF)));
+      source.start(intake);
+      try {
+        // Allow time for ARP resolution, for conntrack to start listening, and for calibration of
+        // the kernel clock.
+        TimeUnit.SECONDS.sleep(3);
+        long unused = measureDetectionNanos(network, intake, CLIENTS + 1);
+        SplittableRandom random = new SplittableRandom(1);
+        long[] nanos = new long[CLIENTS];
+        long[] after = new long[CLIENTS];
+        for (int i = 0; i < CLIENTS; i++) {
+          TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
+          long wall = System.currentTimeMillis();
+          nanos[i] = measureDetectionNanos(network, intake, i + 1);
+          // Subtract the packet's transit time, which ssyncd does not influence. It is accurate to
+          // one kernel tick.
+          long transitMs = kernelLastSeenMs(intake, i + 1) - wall;
+          after[i] = Math.max(0, nanos[i] - TimeUnit.MILLISECONDS.toNanos(Math.max(0, transitMs)));
+        }
+        writePercentiles(out.putObject("sincePacket"), new LatencySamples(nanos));
+        writePercentiles(out.putObject("sinceRow"), new LatencySamples(after));
+      } finally {
+        source.stop();
+      }
+    }
+  }
+
+  private static void writePercentiles(ObjectNode out, LatencySamples of) {
+    out.put("p50", of.percentileMs(50))
+        .put("p99", of.percentileMs(99))
+        .put("most", of.percentileMs(100));
+  }
+
+  /**
+   * Returns the last-seen time of the client's xt_recent entry, in milliseconds since the Unix
+   * epoch.
+   */
+  private static long kernelLastSeenMs(TableIntake intake, int client) throws IOException {
+    SessionRecord held = intake.table().get(key(client));
+    return held instanceof RecentEntry entry ? entry.lastSeenMs() : 0;
+  }
+
+  private static RecentKey key(int client) throws IOException {
+    byte[] address = InetAddress.getByName(ClientNetwork.clientAddress(client)).getAddress();
+    return new RecentKey("T", Bytes.of(address));
+  }
+
+  private static long measureDetectionNanos(ClientNetwork network, TableIntake intake, int client)
+      throws IOException, InterruptedException {
+    RecentKey key = key(client);
+    long start = System.nanoTime();
+    network.sendPacket(client);
+    while (intake.table().get(key) == null) {
+      if (System.nanoTime() - start > TIMEOUT.toNanos()) {
+        throw new IllegalStateException("client " + client + " was not seen");
+      }
+      TimeUnit.MICROSECONDS.sleep(200);
+    }
+    return System.nanoTime() - start;
+  }
+}

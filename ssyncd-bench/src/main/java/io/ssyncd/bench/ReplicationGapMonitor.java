@@ -1,0 +1,82 @@
+package io.ssyncd.bench;
+
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.MemberPound;
+import io.ssyncd.testkit.WatchStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Measures the longest gap between two events in any member's {@code watch} stream, while the
+ * leader's Pound creates one session per millisecond.
+ */
+final class ReplicationGapMonitor implements AutoCloseable {
+  private static final int RATE = 1_000;
+  private static final int MAX_SECONDS = 600;
+  private static final double NANOS_PER_MS = 1e6;
+
+  private final MemberPound pound;
+  private final List<WatchStream> streams = new ArrayList<>();
+  private final List<MemberGapTracker> trackers = new ArrayList<>();
+
+  /**
+   * Tracks the last event time and the longest gap, in nanoseconds, of one member's {@code watch}
+   * stream.
+   */
+  private static final class MemberGapTracker {
+    private final AtomicLong last = new AtomicLong(System.nanoTime());
+    private final AtomicLong longest = new AtomicLong();
+
+    void recordEvent(long nanos) {
+      longest.accumulateAndGet(nanos - last.getAndSet(nanos), Math::max);
+    }
+  }
+
+  /**
+   * Opens a {@code watch} stream to every member and starts creating sessions in the leader's
+   * Pound.
+   */
+  ReplicationGapMonitor(DaemonCluster cluster, DaemonMember leader, String name)
+      throws IOException {
+    pound = leader.pound(SystemBench.FARM);
+    for (DaemonMember member : cluster.members()) {
+      MemberGapTracker tracker = new MemberGapTracker();
+      trackers.add(tracker);
+      streams.add(
+          WatchStream.open(member.controlSocket(), (key, nanos) -> tracker.recordEvent(nanos)));
+    }
+    pound.command(
+        "rate " + RATE + " " + MAX_SECONDS + " " + SessionKeyGenerator.named(name).prefix());
+  }
+
+  /** Discards the gaps measured so far. */
+  void reset() {
+    trackers.forEach(tracker -> tracker.longest.set(0));
+  }
+
+  /**
+   * Returns the longest gap between events since {@link #reset}, including a gap that has not ended
+   * yet.
+   */
+  double longestGapMs() {
+    long now = System.nanoTime();
+    return trackers.stream()
+            .mapToLong(tracker -> Math.max(tracker.longest.get(), now - tracker.last.get()))
+            .max()
+            .orElseThrow()
+        / NANOS_PER_MS;
+  }
+
+  @Override
+  public void close() throws IOException {
+    // A new rate command cancels the previous one, which stops the simulator's session load.
+    pound.command("rate 1 1 end");
+    pound.command("wait");
+    for (WatchStream stream : streams) {
+      stream.close();
+    }
+  }
+}

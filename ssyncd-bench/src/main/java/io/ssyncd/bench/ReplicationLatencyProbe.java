@@ -1,0 +1,130 @@
+package io.ssyncd.bench;
+
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.WatchStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Measures, at a steady rate, the latency from a new session in the leader's Pound until all
+ * members have applied it.
+ *
+ * <p>The clock starts at the session's scheduled time, before the command is written to the Pound
+ * simulator. It stops when the last of three watch streams has delivered the session to this
+ * process. The result therefore includes the overhead of this process. The delay until the
+ * simulator has the session is measured separately, so that a pause of this process is not mistaken
+ * for a pause of ssyncd.
+ */
+final class ReplicationLatencyProbe {
+  private static final long NANOS_PER_SECOND = 1_000_000_000L;
+
+  private final DaemonCluster cluster;
+  private final DaemonMember leader;
+
+  /**
+   * Latencies measured from the scheduled creation time of each session.
+   *
+   * @param toPound until the leader's Pound had the session
+   * @param toMajority until the watch streams of a quorum had delivered the session
+   * @param toAll until the watch streams of all members had delivered the session
+   */
+  record Latencies(LatencySamples toPound, LatencySamples toMajority, LatencySamples toAll) {}
+
+  ReplicationLatencyProbe(DaemonCluster cluster, DaemonMember leader) {
+    this.cluster = cluster;
+    this.leader = leader;
+  }
+
+  /**
+   * Creates sessions at the given rate and returns their latencies. {@code name} is the prefix of
+   * the session keys, and must differ for each run.
+   */
+  Latencies measure(String name, int perSecond, int seconds) throws IOException {
+    return measure(name, perSecond, seconds, () -> false);
+  }
+
+  /**
+   * Creates sessions at the given rate until {@code shouldStop} returns true or {@code seconds}
+   * have passed, and returns their latencies.
+   */
+  Latencies measure(String name, int perSecond, int seconds, BooleanSupplier shouldStop)
+      throws IOException {
+    SessionKeyGenerator keys = SessionKeyGenerator.named(name);
+    String prefix = keys.prefix();
+    int events = perSecond * seconds;
+    List<AtomicLongArray> arrivals = new ArrayList<>();
+    List<WatchStream> streams = new ArrayList<>();
+    for (DaemonMember member : cluster.members()) {
+      AtomicLongArray arrived = new AtomicLongArray(events);
+      arrivals.add(arrived);
+      streams.add(
+          WatchStream.open(
+              member.controlSocket(),
+              (key, nanos) -> {
+                if (key.startsWith(prefix)) {
+                  arrived.set(Integer.parseInt(key.substring(prefix.length())), nanos);
+                }
+              }));
+    }
+    long[] due = new long[events];
+    long[] toPound = new long[events];
+    int sent = createSessions(keys, perSecond, due, toPound, shouldStop);
+    cluster.awaitThat(
+        "the last event everywhere",
+        () -> arrivals.stream().allMatch(arrived -> arrived.get(sent - 1) != 0));
+    for (WatchStream stream : streams) {
+      stream.close();
+    }
+    return computeLatencies(Arrays.copyOf(due, sent), toPound, arrivals);
+  }
+
+  /**
+   * Creates sessions in the leader's Pound at the given rate. Returns the number created, which is
+   * at least one.
+   */
+  private int createSessions(
+      SessionKeyGenerator keys,
+      int perSecond,
+      long[] due,
+      long[] toPound,
+      BooleanSupplier shouldStop) {
+    long start = System.nanoTime() + NANOS_PER_SECOND / 10;
+    for (int i = 0; i < due.length; i++) {
+      due[i] = start + i * NANOS_PER_SECOND / perSecond;
+      for (long left = due[i] - System.nanoTime(); left > 0; left = due[i] - System.nanoTime()) {
+        LockSupport.parkNanos(left);
+      }
+      leader.pound(SystemBench.FARM).command("add 0/0 " + keys.key(i) + " 0");
+      toPound[i] = System.nanoTime();
+      if (shouldStop.getAsBoolean()) {
+        return i + 1;
+      }
+    }
+    return due.length;
+  }
+
+  private static Latencies computeLatencies(
+      long[] due, long[] toPound, List<AtomicLongArray> arrivals) {
+    long[] late = new long[due.length];
+    long[] toMajority = new long[due.length];
+    long[] toAll = new long[due.length];
+    for (int i = 0; i < due.length; i++) {
+      int event = i;
+      long[] sorted = arrivals.stream().mapToLong(a -> a.get(event)).sorted().toArray();
+      if (sorted[0] == 0) {
+        throw new IllegalStateException("event " + i + " did not arrive at every member");
+      }
+      late[i] = toPound[i] - due[i];
+      toMajority[i] = sorted[sorted.length / 2] - due[i];
+      toAll[i] = sorted[sorted.length - 1] - due[i];
+    }
+    return new Latencies(
+        new LatencySamples(late), new LatencySamples(toMajority), new LatencySamples(toAll));
+  }
+}

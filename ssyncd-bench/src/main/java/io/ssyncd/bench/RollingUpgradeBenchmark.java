@@ -1,0 +1,56 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * Measures the effect of a rolling upgrade of three balancers on clients. The standbys are upgraded
+ * first, then one of them is rolled back and upgraded again, and the serving balancer is upgraded
+ * last.
+ */
+final class RollingUpgradeBenchmark {
+  /** The timeout of each client request. It is stricter than that of a browser. */
+  private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(10);
+
+  private final Path directory;
+  private final Distribution from;
+
+  RollingUpgradeBenchmark(Path directory, Distribution from) {
+    this.directory = directory;
+    this.from = from;
+  }
+
+  /** Runs the upgrade. Returns true if no request failed and no client changed backends. */
+  boolean run(int sessions, ObjectNode out) throws IOException, InterruptedException {
+    Distribution to = Distribution.currentBuild();
+    try (FailoverCluster balancers = new FailoverCluster(directory, sessions).withRelease(from)) {
+      DaemonMember serving = balancers.start();
+      List<DaemonMember> standbys = balancers.standbys();
+      try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
+        Instant began = Instant.now();
+        balancers.restartWithRelease(standbys.get(0), to);
+        balancers.restartWithRelease(standbys.get(1), to);
+        balancers.restartWithRelease(standbys.get(0), from);
+        balancers.restartWithRelease(standbys.get(0), to);
+        balancers.restartWithRelease(serving, to);
+        FailoverBenchmark.awaitServed(clients, Instant.now());
+        long moved =
+            clients.responses().stream().filter(answer -> !answer.fromExpectedBackend()).count();
+        out.put("pound", ServingPound.usesRealPound() ? "real" : "stand-in");
+        out.put("sessions", sessions);
+        out.put("seconds", Duration.between(began, Instant.now()).toSeconds());
+        out.put("answered", clients.responses().size());
+        out.put("failed", clients.failures().size());
+        out.put("atAnotherBackend", moved);
+        clients.failures().forEach(System.err::println);
+        return clients.failures().isEmpty() && moved == 0;
+      }
+    }
+  }
+}

@@ -1,0 +1,186 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+/**
+ * Measures how resource use and recovery times grow with the number of sessions, by filling one
+ * cluster to each size in turn. The simulated Pounds accept writes instantly, unlike real ones, so
+ * the times cover only ssyncd.
+ */
+final class SessionScalingBenchmark {
+  /** At most this many of the sessions added for each size are timed. */
+  private static final int MAX_TIMED_SESSIONS = 50_000;
+
+  private static final double MB = 1 << 20;
+
+  /** An address that no client has, so that purging it deletes no record. */
+  private static final String UNUSED_ADDRESS = "192.0.2.1";
+
+  private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
+  private final int[] sizes = SystemBench.sizes("10000,100000,500000,1000000,2000000");
+
+  private final Path directory;
+
+  SessionScalingBenchmark(Path directory) {
+    this.directory = directory;
+  }
+
+  void run(ObjectNode out) throws IOException, InterruptedException {
+    try (DaemonCluster cluster =
+        SystemBench.spec(directory.resolve("growth"))
+            .defaultElectionTimeout()
+            .farm(SystemBench.FARM, "4x86400")
+            .addConfigLine("http.max-sessions = 12000000")
+            .environment("SSYNCD_JAVA_OPTS", "-Xmx4g")
+            .build()) {
+      cluster.startPounds().start().awaitLeader();
+      out.put("emptyMb", mb(LiveHeap.measureBytes(cluster.followers().get(0))));
+      for (int size : sizes) {
+        System.err.println("bench: " + size + " sessions");
+        measureAtSize(cluster, size, out.withArray("sizes").addObject());
+      }
+    }
+  }
+
+  private static void measureAtSize(DaemonCluster cluster, int size, ObjectNode out)
+      throws IOException, InterruptedException {
+    out.put("sessions", size);
+    fill(cluster, size, out);
+    DaemonMember leader = cluster.awaitLeader();
+    DaemonMember follower = cluster.followers().get(0);
+    put(out, "leaderResidentMb", leader.daemon().residentKb() / 1024.0);
+    put(out, "followerResidentMb", follower.daemon().residentKb() / 1024.0);
+
+    long start = System.nanoTime();
+    leader.sendRequest(ControlCall.request("digest"));
+    put(out, "digestS", LatencyBenchmark.secondsSince(start));
+    measureSnapshot(cluster, leader, size, out);
+    put(out, "diskMb", mb(directorySizeBytes(follower.dataDirectory())));
+
+    follower.kill();
+    put(out, "restartS", timeCatchUp(cluster, follower));
+    follower.kill();
+    follower.deleteDataDirectory();
+    put(out, "freshMemberS", timeCatchUp(cluster, follower));
+    put(out, "followerLiveMb", mb(LiveHeap.measureBytes(follower)));
+    // Measure the leader's heap last, because the full garbage collection may make it lose
+    // leadership.
+    put(out, "leaderLiveMb", mb(LiveHeap.measureBytes(leader)));
+    cluster.awaitConvergence();
+    cluster.awaitThat("a standby is current", () -> isAnyStandbyInSync(cluster));
+
+    DaemonMember next = cluster.awaitLeader();
+    next.kill();
+    start = System.nanoTime();
+    cluster.awaitLeader();
+    put(out, "promotionS", LatencyBenchmark.secondsSince(start));
+    timeCatchUp(cluster, next);
+  }
+
+  private static void fill(DaemonCluster cluster, int size, ObjectNode out) {
+    DaemonMember leader = cluster.awaitLeader();
+    int missing = size - ThroughputBenchmark.replicatedSessionCount(cluster);
+    int timed = Math.min(MAX_TIMED_SESSIONS, missing / 2);
+    String name = Integer.toString(size);
+    double unused =
+        ThroughputBenchmark.measureSessionRate(cluster, leader, "before" + name, missing - timed);
+    long before = totalCpuNanos(cluster);
+    double rate = ThroughputBenchmark.measureSessionRate(cluster, leader, "timed" + name, timed);
+    put(out, "sessionsPerSecond", rate);
+    put(out, "processorUsASession", (totalCpuNanos(cluster) - before) / 1e3 / timed);
+  }
+
+  /** Returns the CPU time used by all daemons together. */
+  private static long totalCpuNanos(DaemonCluster cluster) {
+    return cluster.members().stream()
+        .mapToLong(member -> ThroughputBenchmark.cpuNanos(member.daemon().pid()))
+        .sum();
+  }
+
+  /**
+   * Times a Raft snapshot on all members while sessions arrive at a steady rate. A purge triggers
+   * the snapshot.
+   */
+  private static void measureSnapshot(
+      DaemonCluster cluster, DaemonMember leader, int size, ObjectNode out) throws IOException {
+    long before = countCompletedPurges(leader);
+    try (ReplicationGapMonitor silences =
+        new ReplicationGapMonitor(cluster, leader, "during" + size)) {
+      CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> purge(leader));
+      cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
+      silences.reset();
+      long start = System.nanoTime();
+      purge.join();
+      put(out, "snapshotS", LatencyBenchmark.secondsSince(start));
+      put(out, "longestSilenceMs", silences.longestGapMs());
+    }
+  }
+
+  private static void purge(DaemonMember leader) {
+    try {
+      ControlCall.send(
+          leader.controlSocket(),
+          ControlCall.request("purge").put("address", UNUSED_ADDRESS),
+          TIMEOUT);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static long countCompletedPurges(DaemonMember leader) {
+    return leader.output().lines().filter(line -> line.contains("The purge is complete")).count();
+  }
+
+  private static double timeCatchUp(DaemonCluster cluster, DaemonMember member) {
+    long start = System.nanoTime();
+    member.start();
+    cluster.awaitConvergence();
+    return LatencyBenchmark.secondsSince(start);
+  }
+
+  /**
+   * Returns whether at least one follower's Pound holds all replicated sessions. The other follower
+   * was killed earlier, which may have stopped its Pound from sending session events.
+   */
+  private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
+    return cluster.followers().stream()
+        .map(follower -> follower.status().orElse(MissingNode.getInstance()))
+        .anyMatch(
+            status ->
+                status.at("/materialise/sinks/0/lagEntries").asLong(-1) == 0
+                    && "VERIFIED".equals(status.at("/sinks/0/state").asText()));
+  }
+
+  private static long directorySizeBytes(Path directory) {
+    try (Stream<Path> files = Files.walk(directory)) {
+      long bytes = 0;
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        bytes += Files.size(file);
+      }
+      return bytes;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static double mb(long bytes) {
+    return bytes / MB;
+  }
+
+  private static void put(ObjectNode out, String name, double value) {
+    System.err.println("bench:   " + name + " " + BenchmarkResults.rounded(value));
+    out.put(name, BenchmarkResults.rounded(value));
+  }
+}

@@ -1,0 +1,205 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * Measures how many new sessions per second three members replicate, and compares the rate with
+ * HAProxy peers and etcd. The products run one after another on the same machine, with the same
+ * keys. Each product is restarted and warmed up in every round.
+ */
+final class ThroughputBenchmark {
+  private static final int SESSIONS = 300_000;
+
+  /**
+   * The number of keys put into etcd. It is lower than the number of sessions, because etcd is
+   * slower.
+   */
+  private static final int PUTS = 60_000;
+
+  /**
+   * The numbers of concurrent etcd requests to measure. More than 1,024 did not increase etcd's
+   * throughput.
+   */
+  private static final int[] ETCD_CLIENTS = {64, 1024};
+
+  private static final long OWN_PID = ProcessHandle.current().pid();
+
+  private final Function<Path, DaemonCluster> clusterWithoutStandbySync;
+  private final Function<Path, DaemonCluster> clusterWithStandbySync;
+  private final Path directory;
+  private final BenchmarkResults rounds = new BenchmarkResults();
+  private final boolean haproxyInstalled = isInstalled("haproxy");
+  private final boolean etcdInstalled = isInstalled("etcd");
+
+  /**
+   * Creates the benchmark without running it.
+   *
+   * @param clusterWithoutStandbySync creates a cluster whose standbys write to Pound only on
+   *     promotion
+   * @param clusterWithStandbySync creates a cluster whose standbys write continuously to simulated
+   *     Pounds that are as slow as real ones
+   */
+  ThroughputBenchmark(
+      Function<Path, DaemonCluster> clusterWithoutStandbySync,
+      Function<Path, DaemonCluster> clusterWithStandbySync,
+      Path directory) {
+    this.clusterWithoutStandbySync = clusterWithoutStandbySync;
+    this.clusterWithStandbySync = clusterWithStandbySync;
+    this.directory = directory;
+  }
+
+  void run(int count, ObjectNode out) throws IOException, InterruptedException {
+    for (int i = 1; i <= count; i++) {
+      System.err.println("bench: rates, round " + i + " of " + count);
+      Path round = Files.createDirectory(directory.resolve("rates" + i));
+      measureMachineBaseline(round, rounds);
+      measureSsyncd(round.resolve("ssyncd"));
+      measureWithStandbySync(round.resolve("slow"));
+      if (haproxyInstalled) {
+        measureHaproxy(round.resolve("haproxy"));
+      }
+      if (etcdInstalled) {
+        measureEtcd(round.resolve("etcd"));
+      }
+      SystemBench.deleteRecursively(round);
+    }
+    out.put("sessions", SESSIONS).put("keyBytes", SessionKeyGenerator.LENGTH);
+    rounds.write(out);
+    ObjectNode ratios = out.putObject("ratios");
+    rounds.writeRatio(ratios, "toHaproxy", "sessionsPerSecond", "haproxyPerSecond");
+    rounds.writeRatio(
+        ratios, "toHaproxyOneARequest", "sessionsPerSecond", "haproxyOneARequestPerSecond");
+    for (int clients : ETCD_CLIENTS) {
+      rounds.writeRatio(
+          ratios, "toEtcd" + clients, "sessionsPerSecond", "etcd" + clients + "PerSecond");
+    }
+  }
+
+  static void measureMachineBaseline(Path directory, BenchmarkResults rounds) throws IOException {
+    rounds.add("fdatasyncMs", MachineLatencyBaseline.measureFdatasync(directory).percentileMs(50));
+    rounds.add(
+        "loopbackRoundTripMs", MachineLatencyBaseline.measureLoopbackRoundTrips().percentileMs(50));
+  }
+
+  private static boolean isInstalled(String command) {
+    boolean found =
+        Stream.of(System.getenv("PATH").split(":", -1))
+            .anyMatch(each -> Files.isExecutable(Path.of(each, command)));
+    if (!found) {
+      System.err.println(
+          "bench: "
+              + command
+              + " is not installed, so it is not measured: scripts/install-packages benchmarks");
+    }
+    return found;
+  }
+
+  private void measureSsyncd(Path directory) throws IOException, InterruptedException {
+    try (DaemonCluster cluster = clusterWithoutStandbySync.apply(directory)) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember follower = cluster.followers().get(0);
+      long emptyFollower = LiveHeap.measureBytes(follower);
+      long emptyLeader = LiveHeap.measureBytes(leader);
+      double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
+      long pound = leader.pound(SystemBench.FARM).process().pid();
+      recordRate("sessions", pound, () -> measureSessionRate(cluster, leader, "client", SESSIONS));
+      // Measure the heap last, because a full garbage collection may make the leader lose
+      // leadership.
+      double held = 2 * SESSIONS;
+      rounds.add("followerBytesASession", (LiveHeap.measureBytes(follower) - emptyFollower) / held);
+      rounds.add("leaderBytesASession", (LiveHeap.measureBytes(leader) - emptyLeader) / held);
+    }
+  }
+
+  private void measureWithStandbySync(Path directory) {
+    try (DaemonCluster cluster = clusterWithStandbySync.apply(directory)) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
+      rounds.add(
+          "withStandbysPoundsPerSecond", measureSessionRate(cluster, leader, "client", SESSIONS));
+    }
+  }
+
+  /**
+   * Creates sessions and returns the rate per second, measured from the first request until all
+   * three members have applied all sessions.
+   */
+  static double measureSessionRate(
+      DaemonCluster cluster, DaemonMember leader, String name, int sessions) {
+    int expectedSessions = sessions + replicatedSessionCount(cluster);
+    long start = System.nanoTime();
+    leader
+        .pound(SystemBench.FARM)
+        .generateTraffic(SessionKeyGenerator.named(name).prefix(), sessions);
+    cluster.awaitSessions(SystemBench.FARM, expectedSessions);
+    return sessions * 1e9 / (System.nanoTime() - start);
+  }
+
+  /** Waits until the members have the same replicated state, and returns its number of sessions. */
+  static int replicatedSessionCount(DaemonCluster cluster) {
+    return cluster.awaitConvergence().path("sessions").path("http").path(SystemBench.FARM).asInt();
+  }
+
+  private void measureHaproxy(Path directory) throws IOException, InterruptedException {
+    try (HaproxyPeers peers = new HaproxyPeers(directory)) {
+      peers.measureInsertRate(
+          SessionKeyGenerator.named("warm"), SESSIONS, HaproxyPeers.MAX_KEYS_PER_REQUEST);
+      recordRate(
+          "haproxy",
+          OWN_PID,
+          () ->
+              peers.measureInsertRate(
+                  SessionKeyGenerator.named("client"),
+                  SESSIONS,
+                  HaproxyPeers.MAX_KEYS_PER_REQUEST));
+      int fewer = SESSIONS / HaproxyPeers.MAX_KEYS_PER_REQUEST;
+      recordRate(
+          "haproxyOneARequest",
+          OWN_PID,
+          () -> peers.measureInsertRate(SessionKeyGenerator.named("one"), fewer, 1));
+    }
+  }
+
+  private void measureEtcd(Path directory) throws IOException, InterruptedException {
+    try (EtcdCluster members = new EtcdCluster(directory)) {
+      members.measurePutRate(SessionKeyGenerator.named("warm"), PUTS / 4, ETCD_CLIENTS[0]);
+      for (int clients : ETCD_CLIENTS) {
+        recordRate(
+            "etcd" + clients,
+            OWN_PID,
+            () -> members.measurePutRate(SessionKeyGenerator.named("by" + clients), PUTS, clients));
+      }
+    }
+  }
+
+  /**
+   * Runs the measurement, and records its rate and the number of CPU cores that the load generator
+   * used.
+   */
+  private void recordRate(String name, long generatorPid, RateMeasurement measured)
+      throws IOException, InterruptedException {
+    long before = cpuNanos(generatorPid);
+    long start = System.nanoTime();
+    rounds.add(name + "PerSecond", measured.perSecond());
+    double cores = (cpuNanos(generatorPid) - before) / (double) (System.nanoTime() - start);
+    rounds.add(name + "GeneratorCores", cores);
+  }
+
+  static long cpuNanos(long pid) {
+    return ProcessHandle.of(pid)
+        .flatMap(process -> process.info().totalCpuDuration())
+        .orElseThrow(() -> new IllegalStateException("no process " + pid))
+        .toNanos();
+  }
+
+  private interface RateMeasurement {
+    double perSecond() throws IOException, InterruptedException;
+  }
+}

@@ -1,0 +1,151 @@
+package io.ssyncd.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.CountItem;
+import io.ssyncd.cli.response.RecordView;
+import java.nio.charset.StandardCharsets;
+import java.util.function.Consumer;
+
+/**
+ * Formats the output of {@code show} and {@code count} like the legacy C++ ssyncd, because scripts
+ * parse it. The test resources contain captured legacy output. Entry times are milliseconds since
+ * 1970, where the legacy daemon printed jiffies. Session keys are printed as raw bytes with control
+ * characters escaped; a secret key is replaced by the session's alias. Use one instance for each
+ * listing. Not thread-safe.
+ */
+public final class LegacyListingWriter {
+  private final Consumer<byte[]> out;
+  private String scope = "";
+  private long listener = -1;
+  private long service = -1;
+  private long hiddenKeyCount;
+  private boolean hasOutput;
+
+  /**
+   * Creates an empty listing.
+   *
+   * @param out receives each line as soon as it is formatted
+   */
+  public LegacyListingWriter(Consumer<byte[]> out) {
+    this.out = out;
+  }
+
+  /** Returns whether no line has been written. */
+  public boolean isEmpty() {
+    return !hasOutput;
+  }
+
+  /** Returns the number of secret keys that were replaced by an alias. */
+  public long hiddenKeyCount() {
+    return hiddenKeyCount;
+  }
+
+  /**
+   * Writes one session of {@code show http}. Sessions must arrive grouped by farm, listener and
+   * service.
+   */
+  public void writeSession(JsonNode json) {
+    RecordView item = new RecordView(json);
+    String farm = item.scope();
+    if (!farm.equals(scope)) {
+      scope = farm;
+      listener = -1;
+      writeUtf8("farm:  " + TerminalEscaper.escape(farm) + "\n");
+    }
+    if (item.listener() != listener) {
+      listener = item.listener();
+      service = -1;
+      writeUtf8("\thttp Listener: " + listener + "\n");
+    }
+    if (item.service() != service) {
+      service = item.service();
+      writeUtf8(" \t\tService: " + service + "\n");
+    }
+    writeLatin1(
+        "\t\t\tSession: "
+            + formatKey(item)
+            + " [ "
+            + item.lastAccessMs() / 1000
+            + " ] >> "
+            + TerminalEscaper.escapeBytes(item.address())
+            + "\n");
+  }
+
+  private String formatKey(RecordView item) {
+    if (item.isKeyHidden()) {
+      hiddenKeyCount++;
+      return "hidden-" + item.name();
+    }
+    return TerminalEscaper.escapeBytes(item.key());
+  }
+
+  /** Writes one item of {@code show}, in the format of its record kind. */
+  public void writeRecord(JsonNode json) {
+    RecordView item = new RecordView(json);
+    if (item.hasText()) {
+      writeGenericRecord(item);
+    } else if (item.hasStampsMs()) {
+      writeRecentEntry(json);
+    } else {
+      writeSession(json);
+    }
+  }
+
+  /**
+   * Writes a record of a kind that the legacy daemon did not support, using the text supplied in
+   * the item.
+   */
+  private void writeGenericRecord(RecordView item) {
+    writeTableHeaderIfNew(item);
+    String recordKey = item.hasKey() ? formatKey(item) : item.address();
+    String text = item.text();
+    String to = text.startsWith("->") ? " " : ": ";
+    writeLatin1(" " + recordKey + to + TerminalEscaper.escapeBytes(text) + "\n");
+  }
+
+  /** Writes one xt_recent entry of {@code show recent}. Entries must arrive grouped by table. */
+  public void writeRecentEntry(JsonNode json) {
+    RecordView item = new RecordView(json);
+    writeTableHeaderIfNew(item);
+    StringBuilder line = new StringBuilder(" src: ").append(item.address());
+    line.append("ttl: ").append(item.ttl());
+    line.append(" last seen: ").append(item.lastSeenMs());
+    line.append(" old packets: ").append(item.stampsMs().size());
+    item.stampsMs().forEach(stamp -> line.append(' ').append(stamp));
+    writeUtf8(line.append('\n').toString());
+  }
+
+  private void writeTableHeaderIfNew(RecordView item) {
+    String table = item.scope();
+    if (!table.equals(scope)) {
+      scope = table;
+      writeUtf8("# " + TerminalEscaper.escape(table) + "\n");
+    }
+  }
+
+  /** Writes the record count of one farm, table or map. */
+  public void writeCount(JsonNode json) {
+    CountItem item = new CountItem(json);
+    String name = TerminalEscaper.escape(item.scope());
+    if (item.hasServices()) {
+      writeUtf8("farm:  " + name + "\n");
+      item.services().forEach(each -> writeUtf8(each.count() + "\n"));
+    } else {
+      writeUtf8("# " + name + ": " + item.count() + "\n");
+    }
+  }
+
+  private void writeUtf8(String line) {
+    hasOutput = true;
+    out.accept(line.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Writes a line with one byte for each character, because session keys and backend addresses are
+   * raw bytes.
+   */
+  private void writeLatin1(String line) {
+    hasOutput = true;
+    out.accept(line.getBytes(StandardCharsets.ISO_8859_1));
+  }
+}

@@ -1,0 +1,115 @@
+package io.ssyncd.cli;
+
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.MemberView.Readiness;
+import io.ssyncd.cli.response.MemberView.Subject;
+import io.ssyncd.node.MemberReadiness;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Summarises the members' failover readiness from a {@code status} JSON document as text for
+ * operators.
+ */
+public final class ReadinessSummary {
+
+  private ReadinessSummary() {}
+
+  /** Returns whether the daemon reports readiness. Release 1.0.0 does not. */
+  public static boolean isReported(ClusterView status) {
+    return status.members().stream().anyMatch(MemberView::hasReadiness);
+  }
+
+  /** Returns a member's readiness as a table cell. */
+  public static String label(MemberView member) {
+    if (!member.reachable()) {
+      return "UNREACHABLE";
+    }
+    if (member.witness()) {
+      return "votes only";
+    }
+    if (isInMaintenance(member)) {
+      return "maintenance";
+    }
+    return switch (member.readiness().state()) {
+      case "ready" -> "ready";
+      case "catching-up" -> "catching up";
+      case "" -> "unknown";
+      default -> "NOT READY";
+    };
+  }
+
+  /** Returns whether the member reports that it is in maintenance mode. */
+  public static boolean isInMaintenance(MemberView member) {
+    return member.readiness().subjects().stream()
+        .anyMatch(subject -> subject.subject().equals(MemberReadiness.MAINTENANCE));
+  }
+
+  /** Returns the costliest subject that the operator did not configure, if any has a cost. */
+  public static Optional<Subject> worstProblem(MemberView member) {
+    Subject worst = null;
+    for (Subject subject : member.readiness().subjects()) {
+      if (!subject.deliberate() && impactRank(subject) > (worst == null ? 0 : impactRank(worst))) {
+        worst = subject;
+      }
+    }
+    return Optional.ofNullable(worst);
+  }
+
+  /**
+   * Ranks a readiness problem by its impact. An unknown impact from a later release ranks like lost
+   * state.
+   */
+  private static int impactRank(Subject subject) {
+    return switch (subject.impact()) {
+      case "none" -> 0;
+      case "delay" -> 1;
+      case "not-replicated" -> 3;
+      case "outage" -> 4;
+      default -> 2;
+    };
+  }
+
+  /**
+   * Returns one line for each negative effect of a failover that does not raise a warning, such as
+   * one that the configuration causes deliberately.
+   */
+  public static List<String> expectedFailoverImpacts(ClusterView status) {
+    List<String> lines = new ArrayList<>();
+    for (MemberView member : status.members()) {
+      Readiness readiness = member.readiness();
+      boolean older = !readiness.reported();
+      for (Subject subject : readiness.subjects()) {
+        if (older || subject.deliberate()) {
+          lines.add(
+              "A failover to "
+                  + member.name()
+                  + " would "
+                  + describeImpact(subject)
+                  + " ("
+                  + subject.subject()
+                  + "): "
+                  + subject.reason()
+                  + ".");
+        }
+      }
+    }
+    return lines;
+  }
+
+  /**
+   * Returns the impact of a readiness problem as a verb phrase that completes "A failover would".
+   */
+  public static String describeImpact(Subject subject) {
+    String name = subject.subject();
+    boolean stored = name.startsWith("files") || name.startsWith("dataset");
+    return switch (subject.impact()) {
+      case "delay" -> "be delayed";
+      case "outage" -> "make client requests fail";
+      case "not-replicated" -> "stop replication, although clients would still be served";
+      default -> stored ? "serve outdated files" : "move some clients to another backend";
+    };
+  }
+}

@@ -1,0 +1,59 @@
+package io.ssyncd.cli;
+
+import io.ssyncd.cli.response.RecordView;
+
+/**
+ * Formats a session's listener, service and backend for operators. An unnamed service is shown by
+ * its position, such as {@code #1}, and a backend by its address and port.
+ */
+public final class SessionLocationText {
+  private static final String NOT_ON_THIS_HOST = " (not on this host)";
+
+  private SessionLocationText() {}
+
+  /** Returns the session's listener and service, such as {@code port 443, service web}. */
+  public static String describe(RecordView session) {
+    String listener =
+        session.hasPort() ? "port " + session.port() : "listener #" + session.listener();
+    return listener
+        + ", service "
+        + serviceLabel(session)
+        + (hasLocalService(session) ? "" : NOT_ON_THIS_HOST);
+  }
+
+  /**
+   * Returns the name of the session's service, or its position such as {@code #1} if it has no
+   * name.
+   */
+  public static String serviceLabel(RecordView session) {
+    return session.hasServiceName() ? session.serviceName() : "#" + session.service();
+  }
+
+  /**
+   * Returns the session's backend, such as {@code 10.0.0.11:8080}, or the stored value that stands
+   * for the backend, such as a firewall mark.
+   */
+  public static String backendLabel(RecordView session) {
+    if (session.hasData()) {
+      return session.data();
+    }
+    String address = TerminalEscaper.decodeBytes(session.address());
+    if (session.hasBackendPort()) {
+      return (address.contains(":") ? "[" + address + "]" : address) + ":" + session.backendPort();
+    }
+    return address.isEmpty() ? "#" + session.backend() : address;
+  }
+
+  /**
+   * Returns the session's backend, with a note if this host has the service but not that backend.
+   */
+  public static String backendLabelWithAvailability(RecordView session) {
+    return backendLabel(session)
+        + (hasLocalService(session) && !session.backendHere() ? NOT_ON_THIS_HOST : "");
+  }
+
+  /** Returns whether the session's service is configured on this host. */
+  public static boolean hasLocalService(RecordView session) {
+    return session.serviceHere();
+  }
+}

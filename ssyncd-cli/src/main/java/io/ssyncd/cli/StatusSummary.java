@@ -1,0 +1,196 @@
+package io.ssyncd.cli;
+
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.FileSetSummary;
+import io.ssyncd.cli.response.WarningView;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/**
+ * Builds the summary lines at the top of {@code status} from its JSON document. The caller supplies
+ * the function that formats names.
+ */
+public final class StatusSummary {
+  /** The maximum number of names in a list; further names are only counted. */
+  private static final int MAX_NAMES = 3;
+
+  /** The summary for a daemon that knows no cluster members, not even itself. */
+  private static final String NOT_IN_CLUSTER = "unknown, because this member is not in a cluster";
+
+  private StatusSummary() {}
+
+  /** Returns the leader's name and current activity. */
+  public static String describeLeader(ClusterView status, UnaryOperator<String> formatName) {
+    Optional<String> leader = status.leader();
+    if (status.members().isEmpty()) {
+      return NOT_IN_CLUSTER;
+    }
+    if (leader.isEmpty()) {
+      return "NONE";
+    }
+    String state =
+        members(status).filter(status::isLeader).map(MemberView::state).findFirst().orElse("");
+    return formatName.apply(leader.get())
+        + switch (state) {
+          case "INGESTING" -> ", replicating its changes to the other members";
+          case "ELECTED", "CAUGHT_UP" -> ", taking over";
+          case "VERIFIED" -> ", not replicating its changes to the other members";
+          case "WRITING" -> ", taking over: restoring replicated records into its Pound or kernel";
+          case "DRAINING" -> ", handing leadership to another member";
+          default -> "";
+        };
+  }
+
+  /** Returns a summary of whether all members hold the same records. */
+  public static String describeSync(StatusResponse status, UnaryOperator<String> formatName) {
+    long all = members(status).count();
+    if (all == 0) {
+      return NOT_IN_CLUSTER;
+    }
+    if (status.inSync()) {
+      return all == 1 ? "this is the only member" : "all " + all + " members are in sync";
+    }
+    List<String> unreachable = new ArrayList<>();
+    List<String> behind = new ArrayList<>();
+    members(status)
+        .forEach(
+            member -> {
+              if (!member.reachable()) {
+                unreachable.add(formatName.apply(member.name()));
+              } else if (member.lagEntries().orElse(1) > 0) {
+                behind.add(formatName.apply(member.name()));
+              }
+            });
+    if (warnings(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
+      return "NOT IN SYNC: members hold different records; run ssyncdctl digest";
+    }
+    if (!unreachable.isEmpty()) {
+      return "NOT IN SYNC: cannot reach " + joinNames(unreachable);
+    }
+    if (!status.quorum()) {
+      return "NOT IN SYNC: no change can be committed without a quorum";
+    }
+    return behind.isEmpty()
+        ? "NOT IN SYNC"
+        : "replicating; the newest changes have not yet reached " + joinNames(behind);
+  }
+
+  /** Returns a summary of the quorum, including how many more members may fail. */
+  public static String describeQuorum(ClusterView status) {
+    if (status.members().isEmpty()) {
+      return NOT_IN_CLUSTER;
+    }
+    long voters = voters(status).count();
+    String count =
+        reachableVoters(status)
+            + " of "
+            + voters
+            + " voters reachable, "
+            + quorumSize(status)
+            + " needed";
+    if (!status.quorum()) {
+      return "LOST: " + count + (enoughVotersAreReachable(status) ? ", but no working leader" : "");
+    }
+    long inMaintenance = countInMaintenance(status);
+    long spare = tolerableFailures(status);
+    return (spare > 0
+            ? count + "; " + spare + (spare == 1 ? " more member" : " more members") + " may fail"
+            : "AT RISK: " + count + "; no further member may fail")
+        + (inMaintenance > 0 ? "; " + inMaintenance + " in maintenance mode" : "");
+  }
+
+  /** Returns how many more members may fail while a quorum and one balancer remain. */
+  public static long tolerableFailures(ClusterView status) {
+    long serving = members(status).filter(m -> m.reachable() && !m.witness()).count();
+    return Math.min(
+        reachableVoters(status) - quorumSize(status), serving - countInMaintenance(status) - 1);
+  }
+
+  /** Returns whether the reachable voters could form a quorum. */
+  public static boolean enoughVotersAreReachable(ClusterView status) {
+    return reachableVoters(status) >= quorumSize(status);
+  }
+
+  private static long quorumSize(ClusterView status) {
+    return voters(status).count() / 2 + 1;
+  }
+
+  private static long reachableVoters(ClusterView status) {
+    return voters(status).filter(MemberView::reachable).count();
+  }
+
+  private static Stream<MemberView> voters(ClusterView status) {
+    return members(status).filter(MemberView::voter);
+  }
+
+  /**
+   * Counts the reachable members in maintenance mode. The warnings of release 1.0.0 have no member
+   * field, so each of them counts.
+   */
+  private static long countInMaintenance(ClusterView status) {
+    return warnings(status, WarningCatalogue.OUT_OF_SERVICE)
+        .map(WarningField.MEMBER::valueIn)
+        .filter(name -> name == null || isReachable(status, name))
+        .count();
+  }
+
+  private static boolean isReachable(ClusterView status, String name) {
+    return members(status).anyMatch(m -> m.name().equals(name) && m.reachable());
+  }
+
+  /** Returns a summary of whether the file sets are equal on all members. */
+  public static String describeFileSets(StatusResponse status, UnaryOperator<String> formatName) {
+    List<String> differing = new ArrayList<>();
+    for (FileSetSummary set : status.files()) {
+      if (!set.equal()) {
+        List<String> members = new ArrayList<>();
+        set.apart().forEach(member -> members.add(formatName.apply(member)));
+        differing.add(
+            formatName.apply(set.name())
+                + (set.isUnpublished()
+                    ? " has no published version yet"
+                    : " differs on " + joinNames(members)));
+      }
+    }
+    int all = status.files().size();
+    return differing.isEmpty()
+        ? (all == 1 ? "1 file set is" : all + " file sets are") + " equal on all members"
+        : "NOT EQUAL: " + joinNames(differing) + "; see ssyncdctl files status";
+  }
+
+  /** Returns a summary that names the members for which a rolling upgrade is waiting. */
+  public static String describeUpgrade(StatusResponse status, UnaryOperator<String> formatName) {
+    List<String> awaited = new ArrayList<>();
+    status.awaited().forEach(member -> awaited.add(formatName.apply(member)));
+    return "waiting for "
+        + joinNames(awaited)
+        + "; do not change pound.cfg until all members run this release";
+  }
+
+  private static Stream<Warning> warnings(ClusterView status, WarningCatalogue entry) {
+    return status.warnings().stream().map(WarningView::toWarning).filter(entry::matches);
+  }
+
+  private static Stream<MemberView> members(ClusterView status) {
+    return status.members().stream();
+  }
+
+  /** Joins up to three names with commas, and appends the number of remaining names. */
+  public static String joinNames(List<String> all) {
+    if (all.size() <= MAX_NAMES) {
+      return String.join(", ", all);
+    }
+    return String.join(", ", all.subList(0, MAX_NAMES))
+        + " and "
+        + (all.size() - MAX_NAMES)
+        + " more";
+  }
+}

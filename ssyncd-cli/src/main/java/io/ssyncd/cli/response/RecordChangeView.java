@@ -1,0 +1,36 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+
+/** A change to a record, from {@code history} or {@code watch}. */
+public final class RecordChangeView extends RecordView {
+  private static final String OP = "op";
+  private static final String INDEX = "index";
+
+  public RecordChangeView(JsonNode json) {
+    super(json);
+  }
+
+  public boolean hasOp() {
+    return json().has(OP);
+  }
+
+  /** Returns {@code put}, {@code delete}, {@code clear} or {@code restored}. */
+  public String op() {
+    return string(OP);
+  }
+
+  /** Returns the log index of the change. */
+  public long index() {
+    return field(INDEX).asLong();
+  }
+
+  /** Returns the log index as text, which is empty if the index is missing. */
+  public String indexText() {
+    return string(INDEX);
+  }
+
+  public String at() {
+    return timestamp("at");
+  }
+}

@@ -1,0 +1,100 @@
+package io.ssyncd.ctl;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The groups of ssyncdctl commands, in the order of the help output. To add a command, name its
+ * class {@code <Name>Command} and list the class here.
+ */
+enum CommandGroup {
+  SEE(
+      "Check the cluster",
+      StatusCommand.class,
+      HealthCommand.class,
+      TopCommand.class,
+      MembersCommand.class,
+      SupportCommand.class,
+      HelpCommand.class),
+  LOOK(
+      "Inspect replicated records",
+      ShowCommand.class,
+      CountCommand.class,
+      DigestCommand.class,
+      DiffCommand.class),
+  FIND("Trace a client", FindCommand.class, HistoryCommand.class, WatchCommand.class),
+  SERVE(
+      "Operate a balancer",
+      WriteCommand.class,
+      SwitchCommand.class,
+      MaintenanceCommand.class,
+      ReloadCommand.class,
+      DrainCommand.class,
+      QuitCommand.class),
+  FILES("Manage file sets", FilesCommand.class),
+  DATA("Manage datasets", DataCommand.class),
+  COLLECT("Choose what is replicated", StartCommand.class, StopCommand.class),
+  FORGET("Delete records", ClearCommand.class, PurgeCommand.class),
+  CHANGE("Change the membership", MemberCommand.class),
+  COME("Migrate from the C++ ssyncd", ImportCommand.class),
+  KEEP("Back up and restore", SnapshotCommand.class);
+
+  private static final String SUFFIX = "Command";
+
+  private final String words;
+  private final List<Class<?>> commands;
+
+  CommandGroup(String words, Class<?>... commands) {
+    this.words = words;
+    this.commands = List.of(commands);
+  }
+
+  String heading() {
+    return words;
+  }
+
+  /** Returns the names of this group's commands, in the order of the help output. */
+  List<String> commandNames() {
+    return commands.stream().map(CommandGroup::commandName).toList();
+  }
+
+  /** Maps each command name to its class, in the order of the help output. */
+  static Map<String, Class<?>> allCommandsByName() {
+    Map<String, Class<?>> all = new LinkedHashMap<>();
+    for (CommandGroup topic : values()) {
+      topic.commands.forEach(command -> all.put(commandName(command), command));
+    }
+    return all;
+  }
+
+  /**
+   * Returns only the command classes that the arguments mention, because reading the annotations of
+   * all commands takes longer than the request itself. Returns all classes if the arguments name no
+   * command or ask for help.
+   */
+  static List<Class<?>> commandsToLoad(String... args) {
+    Map<String, Class<?>> all = allCommandsByName();
+    List<String> words = Arrays.asList(args);
+    List<Class<?>> named = new ArrayList<>();
+    all.forEach(
+        (verb, command) -> {
+          if (words.contains(verb)) {
+            named.add(command);
+          }
+        });
+    boolean help = words.contains("--help") || words.contains("-h") || words.contains("help");
+    return named.isEmpty() || help ? List.copyOf(all.values()) : named;
+  }
+
+  /**
+   * Derives the command name from the class name: {@code SnapshotCommand} gives {@code snapshot}.
+   */
+  private static String commandName(Class<?> command) {
+    String name = command.getSimpleName();
+    return name.substring(0, name.length() - SUFFIX.length()).toLowerCase(Locale.ROOT);
+  }
+}

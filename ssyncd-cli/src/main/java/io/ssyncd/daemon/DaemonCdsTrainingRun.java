@@ -1,0 +1,135 @@
+package io.ssyncd.daemon;
+
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsException;
+import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.tls.Authority;
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.PoundCfgException;
+import io.ssyncd.pound.standin.PoundCfgWriter;
+import io.ssyncd.pound.standin.PoundSimulator;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/**
+ * Runs a two-member TLS cluster with simulated Pound proxies so that the JVM records which classes
+ * a daemon loads. {@code lib/archive.sh} uses this run to build the class data sharing (CDS)
+ * archive that speeds up the daemon's start. Other classes are still loaded from the jars.
+ */
+final class DaemonCdsTrainingRun {
+  private static final String FARM = "shop";
+  private static final List<String> MEMBERS = List.of("a", "b");
+  private static final int CLIENTS = 100;
+  private static final Duration ELECTION_WAIT_TIMEOUT = Duration.ofSeconds(60);
+  private static final long POLL_INTERVAL_MS = 20;
+
+  private final Path directory;
+  private final List<PoundSimulator> pounds = new ArrayList<>();
+  private final List<DaemonRunner> daemons = new ArrayList<>();
+
+  private DaemonCdsTrainingRun(Path directory) {
+    this.directory = directory;
+  }
+
+  /**
+   * Runs the training cluster, and exits with 1 if no member becomes leader.
+   *
+   * @param args the path of an empty working directory, which the caller must clean up
+   */
+  public static void main(String[] args) throws Exception {
+    System.exit(new DaemonCdsTrainingRun(Path.of(args[0])).runCluster() ? ExitCode.OK : 1);
+  }
+
+  private boolean runCluster() throws Exception {
+    Authority authority = Authority.create(directory, "ssyncd");
+    List<Integer> ports = findFreePorts();
+    for (String member : MEMBERS) {
+      authority.issue(member, 1, directory);
+      start(member, ports);
+    }
+    List<CompletableFuture<Integer>> ends =
+        daemons.stream().map(daemon -> CompletableFuture.supplyAsync(() -> run(daemon))).toList();
+    boolean led = awaitLeader();
+    if (led) {
+      pounds.forEach(pound -> pound.generateTraffic(CLIENTS, "client-"));
+    }
+    daemons.forEach(DaemonRunner::requestStop);
+    ends.forEach(CompletableFuture::join);
+    pounds.forEach(PoundSimulator::close);
+    return led;
+  }
+
+  private static List<Integer> findFreePorts() throws IOException {
+    try (ServerSocket one = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return List.of(one.getLocalPort(), other.getLocalPort());
+    }
+  }
+
+  private void start(String member, List<Integer> ports)
+      throws IOException, PoundCfgException, SettingsException {
+    Path own = Files.createDirectory(directory.resolve(member));
+    Farm farm = Farm.ofSpec(FARM, "2x600");
+    Path poundCfg = Files.writeString(own.resolve("pound.cfg"), PoundCfgWriter.write(farm));
+    // Backdate pound.cfg, because the simulated Pound runs in this process and would otherwise seem
+    // to have started before its configuration was written.
+    Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
+    pounds.add(PoundSimulator.start(farm, own, PoundSimulator.Options.DEFAULT));
+    String config =
+        """
+        ssyncd {
+          node = %1$s
+          data-dir = "%2$s/%1$s/data"
+          control { socket = "%2$s/%1$s/ssyncd.sock" }
+          cluster {
+            durability = os
+            tls { certificate = "%2$s/%1$s.crt", key = "%2$s/%1$s.key", ca = "%2$s/ca.crt" }
+            members { a { address = "127.0.0.1:%3$d" }, b { address = "127.0.0.1:%4$d" } }
+          }
+          http { socket-dir = "%2$s/%1$s", farms { shop { config = "%2$s/%1$s/pound.cfg" } } }
+          recent { enabled = false }
+          promotion { track-file = "%2$s/%1$s/ready" }
+          metrics { listen = off }
+        }
+        """
+            .formatted(member, directory, ports.get(0), ports.get(1));
+    Path file = Files.writeString(own.resolve("ssyncd.conf"), config);
+    Main.commandLine().execute("--check", "--config", file.toString());
+    Settings settings = SettingsFile.read(file);
+    daemons.add(DaemonRunner.unnamed(settings, FilePermissionMonitor.forDaemon(settings, file)));
+  }
+
+  private static int run(DaemonRunner daemon) {
+    try {
+      return daemon.run();
+    } catch (IOException | LogRefusedException | InterruptedException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  private boolean awaitLeader() throws IOException, InterruptedException {
+    long began = System.nanoTime();
+    while (System.nanoTime() - began < ELECTION_WAIT_TIMEOUT.toNanos()) {
+      for (String member : MEMBERS) {
+        Path track = directory.resolve(member).resolve("ready");
+        if (Files.exists(track) && Files.readString(track).strip().equals("100")) {
+          return true;
+        }
+      }
+      Thread.sleep(POLL_INTERVAL_MS);
+    }
+    return false;
+  }
+}

@@ -1,0 +1,300 @@
+package io.ssyncd.daemon;
+
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.daemon.control.ControlDispatcher;
+import io.ssyncd.daemon.control.ControlSockets;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.OptionalService;
+import io.ssyncd.daemon.control.StatusPageData;
+import io.ssyncd.daemon.files.FileSetServicePart;
+import io.ssyncd.daemon.hooks.HookRunner;
+import io.ssyncd.daemon.legacy.LegacyCompatibility;
+import io.ssyncd.daemon.metrics.HooksCollector;
+import io.ssyncd.daemon.metrics.MetricsServer;
+import io.ssyncd.daemon.metrics.StandbySyncCollector;
+import io.ssyncd.daemon.page.StatusPage;
+import io.ssyncd.daemon.settings.ReloadableKeys;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.systemd.SystemdNotifier;
+import io.ssyncd.daemon.systemd.SystemdStatusSupplier;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.SyncNode;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs one cluster member with its control sockets and metrics server, from startup to shutdown.
+ */
+final class DaemonRunner {
+  private static final Logger log = LoggerFactory.getLogger(DaemonRunner.class);
+
+  private final FilePermissionMonitor files;
+  private final boolean setsProcessName;
+  private final CompletableFuture<Integer> end = new CompletableFuture<>();
+  private volatile Settings settings;
+  private @Nullable MetricsServer metrics;
+
+  /**
+   * Creates the daemon without starting it. When it runs, the process takes the daemon's name, by
+   * which keepalived and scripts detect it.
+   *
+   * @param files contributes warnings to this member's status
+   */
+  static DaemonRunner create(Settings settings, FilePermissionMonitor files) {
+    return new DaemonRunner(settings, files, /* setsProcessName= */ true);
+  }
+
+  /** Creates a daemon that leaves the process name unchanged, so that keepalived ignores it. */
+  static DaemonRunner unnamed(Settings settings, FilePermissionMonitor files) {
+    return new DaemonRunner(settings, files, /* setsProcessName= */ false);
+  }
+
+  private DaemonRunner(Settings settings, FilePermissionMonitor files, boolean setsProcessName) {
+    this.settings = settings;
+    this.files = files;
+    this.setsProcessName = setsProcessName;
+  }
+
+  /** Makes {@link #run} shut down and return. Does not wait. */
+  void requestStop() {
+    end.complete(ExitCode.OK);
+  }
+
+  /**
+   * Runs until a quit request, a termination signal or a fatal error. If the member stops or cannot
+   * start because the disk is full, waits for free space and starts the member again.
+   *
+   * @return the exit code
+   * @throws LogRefusedException if the Raft log refuses to start
+   * @throws IOException if the control socket cannot be created
+   */
+  int run() throws IOException, LogRefusedException, InterruptedException {
+    CompletableFuture<Void> stopped = new CompletableFuture<>();
+    Runtime.getRuntime()
+        .addShutdownHook(Threads.newThread("shutdown", () -> stopOnSignal(stopped)));
+    try (SystemdNotifier systemd = SystemdNotifier.start(System.getenv())) {
+      do {
+        DiskSpaceWait disk = new DiskSpaceWait(settings);
+        boolean full;
+        try {
+          full = runNodeAndCheckDiskFull(disk, systemd);
+        } catch (LogRefusedException e) {
+          full = disk.isFull();
+          if (!full) {
+            throw e;
+          }
+        }
+        if (!full) {
+          break;
+        }
+        systemd.setStatusSupplier(() -> SystemdNotifier.Report.running(disk.statusMessage()));
+        disk.await(end);
+      } while (!end.isDone());
+      return end.getNow(ExitCode.INTERNAL);
+    } finally {
+      stopped.complete(null);
+    }
+  }
+
+  /**
+   * Runs the member until it stops. Returns true if the member stopped because of an error while
+   * disk space was low.
+   */
+  private boolean runNodeAndCheckDiskFull(DiskSpaceWait disk, SystemdNotifier systemd)
+      throws IOException, LogRefusedException, InterruptedException {
+    Process markerProcess = null;
+    ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
+    try (HookRunner hooks = startHooks();
+        OptionalServices parts = new OptionalServices(settings, hooks);
+        SyncNode node = SyncNodeFactory.create(settings, parts.services());
+        LegacyCompatibility legacy = new LegacyCompatibility(settings, node);
+        ControlSockets control = openControlSockets(node, legacy, parts, reload)) {
+      node.onChange(hooks);
+      node.onChange(legacy);
+      node.show(hooks);
+      node.show(legacy);
+      node.show(control);
+      node.show(files);
+      systemd.setStatusSupplier(() -> SystemdNotifier.Report.starting("Replaying the Raft log"));
+      node.start();
+      for (OptionalService part : parts.all()) {
+        node.show(part);
+        if (part instanceof FileSetServicePart sets) {
+          registerFileSetReloads(reload, sets);
+        }
+      }
+      // Rename the process only after startup. Otherwise keepalived could mistake a --check run for
+      // a daemon, or trust a stale track file from the previous daemon.
+      if (setsProcessName) {
+        ProcessName.set("ssyncd");
+        Path link = settings.control().socket().resolveSibling("ssyncd");
+        markerProcess =
+            ProcessName.startMarkerProcessIfNeeded(System.getProperty("os.version"), link);
+      }
+      reload
+          .register(ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
+          .register(ReloadableKeys.CONTROL, (next, changed) -> control.reconfigure(next.control()))
+          .register(
+              ReloadableKeys.METRICS,
+              (next, changed) -> restartMetricsServer(node, hooks, legacy, parts))
+          .register(
+              ReloadableKeys.nodeKeyPattern(),
+              (next, changed) ->
+                  node.exchange(next.node(), next.kinds(), new ChangedFeeds(changed)));
+      synchronized (this) {
+        metrics = startMetricsServer(node, hooks, legacy, parts);
+      }
+      control.start();
+      legacy.start();
+      String name = settings.node().name();
+      log.info(
+          "Member {} has started. Its control socket is {}.", name, settings.control().socket());
+      systemd.setStatusSupplier(SystemdStatusSupplier.of(node));
+      CompletableFuture<String> halted = node.halted();
+      Object unused = CompletableFuture.anyOf(end, halted).get();
+      // Check the disk before closing resources, because space may have been freed by the time they
+      // are closed.
+      boolean low = disk.isLow();
+      if (end.isDone() || !low) {
+        systemd.notifyStopping();
+      }
+      closeMetrics();
+      if (!end.isDone()) {
+        log.error("Member {} stopped because of an error: {}", name, halted.join());
+      }
+      return !end.isDone() && low;
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e.getCause());
+    } finally {
+      if (markerProcess != null) {
+        markerProcess.destroy();
+      }
+    }
+  }
+
+  /**
+   * Stores the reloaded settings, so that a restart of the member within this process uses them.
+   */
+  private void replaceSettings(Settings next) {
+    settings = next;
+    files.updateSettings(next);
+  }
+
+  /**
+   * Registers a reload callback for each configured file set. Adding a file set or changing its
+   * path needs a restart.
+   */
+  private void registerFileSetReloads(ReloadHandler reload, FileSetServicePart sets) {
+    LogConfig log = settings.node().log();
+    for (FileSet set : settings.files().orElse(List.of())) {
+      boolean held = set.isHeldBy(log.member(), log.self().witness());
+      reload.register(
+          ReloadableKeys.fileSetKeyPattern(set.name()),
+          (next, changed) -> {
+            // A member that does not hold the file set has nothing to apply, and needs no restart.
+            if (held) {
+              sets.reconfigure(set, next.files().orElse(List.of()));
+            }
+          });
+    }
+  }
+
+  private ControlSockets openControlSockets(
+      SyncNode node, LegacyCompatibility legacy, OptionalServices parts, ReloadHandler reload)
+      throws IOException {
+    boolean pair = settings.node().log().pairing().isPresent();
+    ControlDispatcher verbs =
+        pair
+            ? ControlDispatcher.forPairMode(node, this::requestStop)
+            : new ControlDispatcher(
+                node, this::requestStop, parts.overviews(), parts.extraHandoverTime());
+    verbs.register(legacy.handlersByName());
+    verbs.register(parts.controlHandlers());
+    verbs.register(Map.of("reload", reload));
+    legacy.setRequestHandler(verbs);
+    return new ControlSockets(settings.control(), verbs);
+  }
+
+  private HookRunner startHooks() {
+    LogConfig log = settings.node().log();
+    return new HookRunner(settings.hooks(), log.member(), log.cluster()).start();
+  }
+
+  /** Restarts the metrics server on the currently configured address. */
+  private synchronized void restartMetricsServer(
+      SyncNode node, HookRunner hooks, LegacyCompatibility legacy, OptionalServices parts)
+      throws IOException {
+    closeMetrics();
+    metrics = startMetricsServer(node, hooks, legacy, parts);
+    if (metrics == null && settings.metrics().isPresent()) {
+      throw new IOException(
+          "the metrics server cannot listen on the address in metrics.listen; see the daemon's"
+              + " log");
+    }
+  }
+
+  private synchronized void closeMetrics() {
+    if (metrics != null) {
+      metrics.close();
+      metrics = null;
+    }
+  }
+
+  private @Nullable MetricsServer startMetricsServer(
+      SyncNode node, HookRunner hooks, LegacyCompatibility legacy, OptionalServices parts) {
+    if (settings.metrics().isEmpty()) {
+      return null;
+    }
+    try {
+      InetSocketAddress listen = settings.metrics().get();
+      StatusPageData overview = new StatusPageData(node, parts.overviews());
+      List<MultiCollector> collectors = new ArrayList<>();
+      collectors.add(new HooksCollector(hooks::counts));
+      collectors.add(new StandbySyncCollector(node::followed));
+      collectors.add(legacy.collector());
+      parts.all().forEach(part -> collectors.add(part.metricsCollector()));
+      MetricsServer server =
+          new MetricsServer(
+              listen,
+              new StatusPage(
+                  listen.getHostString(), overview::currentStatus, overview::chartMetrics),
+              node::status,
+              node::counters,
+              node::logFigures,
+              collectors.toArray(MultiCollector[]::new));
+      log.info("Serving metrics and the status page on port {}.", server.port());
+      return server;
+    } catch (IOException e) {
+      log.warn(
+          "Metrics and the status page are unavailable, because the daemon cannot listen on {}"
+              + " (metrics.listen): {}",
+          settings.metrics().get(),
+          ErrorText.of(e));
+      return null;
+    }
+  }
+
+  /**
+   * Runs as the shutdown hook, and delays the JVM's exit until the main thread has closed its
+   * resources.
+   */
+  private void stopOnSignal(CompletableFuture<Void> stopped) {
+    // Wait even if a quit is already in progress, because Pound stops sending session events after
+    // an abrupt disconnect.
+    requestStop();
+    stopped.join();
+  }
+}

@@ -1,0 +1,176 @@
+package io.ssyncd.daemon;
+
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Strangers;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Warns when other users could modify a file that the daemon executes or trusts. The daemon still
+ * uses such files, and the warning stays until the permissions are fixed. Thread-safe.
+ */
+final class FilePermissionMonitor implements StatusPart {
+  private static final Duration RESCAN_INTERVAL = Duration.ofSeconds(10);
+  private static final Logger log = LoggerFactory.getLogger(FilePermissionMonitor.class);
+
+  private volatile Settings settings;
+  private final @Nullable Path config;
+  private final AtomicBoolean scanRunning = new AtomicBoolean();
+  private volatile long lastScanNanos = System.nanoTime();
+  private volatile List<Warning> latestWarnings;
+
+  /**
+   * Checks the files for the daemon that runs in this process.
+   *
+   * @param config the configuration file, or null if there is none
+   */
+  static FilePermissionMonitor forDaemon(Settings settings, @Nullable Path config) {
+    return new FilePermissionMonitor(settings, config);
+  }
+
+  /**
+   * Checks the files for {@code --check}, which may run as another user than the daemon. It assumes
+   * that the daemon runs as the owner of the data directory.
+   */
+  static FilePermissionMonitor forConfigCheck(Settings settings, Path config) {
+    Path data = settings.node().dataDirectory();
+    return Files.exists(data)
+        ? new FilePermissionMonitor(settings, config, data)
+        : new FilePermissionMonitor(settings, config);
+  }
+
+  private FilePermissionMonitor(Settings settings, @Nullable Path config, Path... ownedByDaemon) {
+    this.settings = settings;
+    this.config = config;
+    this.latestWarnings = scan(ownedByDaemon);
+  }
+
+  /** Returns the configuration file, or null if there is none. */
+  @Nullable Path configFile() {
+    return config;
+  }
+
+  /** Makes later scans check the files named in the new settings. */
+  void updateSettings(Settings next) {
+    settings = next;
+  }
+
+  /**
+   * Returns the result of the last scan. Rescans run in the background, so that a hung disk cannot
+   * block the caller.
+   */
+  @Override
+  public List<Warning> warnings() {
+    boolean due = System.nanoTime() - lastScanNanos >= RESCAN_INTERVAL.toNanos();
+    if (due && scanRunning.compareAndSet(false, true)) {
+      Threads.startDaemon("ssyncd-files", this::rescan);
+    }
+    return latestWarnings;
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> queues() {
+    return List.of();
+  }
+
+  private void rescan() {
+    List<Warning> before = latestWarnings;
+    latestWarnings = scan();
+    latestWarnings.stream()
+        .filter(now -> !before.contains(now))
+        .forEach(now -> log.warn("{}", now.text()));
+    lastScanNanos = System.nanoTime();
+    scanRunning.set(false);
+  }
+
+  /** Returns one warning for each file or directory that other users can modify. */
+  private List<Warning> scan(Path... owned) {
+    Map<String, List<String>> ways = new TreeMap<>();
+    filesToCheck()
+        .forEach(
+            (name, file) -> {
+              try {
+                for (Strangers.Way way : new Strangers(owned).ways(Path.of(file.toString()))) {
+                  ways.computeIfAbsent(way.text(), text -> new ArrayList<>()).add(name);
+                }
+              } catch (IOException | InvalidPathException e) {
+                log.debug("Cannot check which users can modify {}.", file, e);
+              }
+            });
+    List<Warning> warnings = new ArrayList<>();
+    ways.forEach(
+        (text, names) ->
+            warnings.add(
+                WarningCatalogue.OTHERS_CAN_CHANGE.with(String.join(", ", names) + ": " + text)));
+    return warnings;
+  }
+
+  /**
+   * Returns the paths to check, as {@code Path} or {@code String} values, keyed by setting name.
+   */
+  private Map<String, Object> filesToCheck() {
+    Map<String, Object> files = new TreeMap<>();
+    if (config != null) {
+      files.put("the configuration file", config);
+    }
+    files.put("data-dir", settings.node().dataDirectory());
+    settings
+        .hooks()
+        .commands()
+        .forEach((on, run) -> files.put("hooks." + on.configKey(), run.get(0)));
+    settings.files().ifPresent(sets -> sets.forEach(set -> addFileSetPrograms(set, files)));
+    LogConfig cluster = settings.node().log();
+    cluster.tls().ifPresent(tls -> files.put("cluster.tls.certificate", tls.certificate()));
+    cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
+    cluster.tls().ifPresent(tls -> files.put("cluster.tls.ca", tls.ca()));
+    if (!cluster.self().witness()) {
+      addBalancerFiles(files);
+    }
+    return files;
+  }
+
+  private static void addFileSetPrograms(FileSet set, Map<String, Object> files) {
+    String name = "files.sets." + set.name();
+    set.check().stream().limit(1).forEach(program -> files.put(name + ".check", program));
+    set.reload().stream().limit(1).forEach(program -> files.put(name + ".reload", program));
+  }
+
+  private void addBalancerFiles(Map<String, Object> files) {
+    settings.kinds().forEach(kind -> files.putAll(kind.files()));
+    NodeConfig.Promotion promotion = settings.node().promotion();
+    promotion
+        .trackFile()
+        .ifPresent(file -> addFileAndDirectory(files, "promotion.track-file", file));
+    Optional<Path> fifo = promotion.following().notifyFifo();
+    fifo.ifPresent(file -> addFileAndDirectory(files, "promotion.notify-fifo", file));
+  }
+
+  /**
+   * Adds a file that is created at run time, and its directory, because any user who can write to
+   * the directory could create the file first.
+   */
+  private static void addFileAndDirectory(Map<String, Object> files, String name, Path file) {
+    files.put(name, file);
+    files.put("the directory of " + name, file.resolveSibling(""));
+  }
+}

@@ -1,0 +1,75 @@
+package io.ssyncd.daemon;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.OptionalService;
+import io.ssyncd.daemon.data.DatasetServiceFactory;
+import io.ssyncd.daemon.data.NoDatasetsHandler;
+import io.ssyncd.daemon.files.FileSetServicePart;
+import io.ssyncd.daemon.files.NoFileSetsHandler;
+import io.ssyncd.daemon.hooks.HookRunner;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.node.ClusterService;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * Holds a member's optional services, such as file sets and datasets. Only configured services are
+ * created. Must be closed after the member and before the hooks.
+ */
+final class OptionalServices implements AutoCloseable {
+  private final List<ClusterService> services;
+  private final List<OptionalService> parts = new ArrayList<>();
+
+  OptionalServices(Settings settings, HookRunner hooks) {
+    services = new ArrayList<>(Services.of(settings));
+    if (settings.files().isPresent()) {
+      parts.add(FileSetServicePart.of(services));
+    }
+    if (settings.data().isPresent()) {
+      parts.add(DatasetServiceFactory.create(settings, hooks, services::add));
+    }
+  }
+
+  /** Returns the services to pass to the {@link SyncNode} constructor. */
+  List<ClusterService> services() {
+    return List.copyOf(services);
+  }
+
+  List<OptionalService> all() {
+    return List.copyOf(parts);
+  }
+
+  /**
+   * Returns the control handlers by command name. The handlers of an unconfigured service respond
+   * that the service is not configured.
+   */
+  Map<String, ControlHandler> controlHandlers() {
+    Map<String, ControlHandler> verbs = new TreeMap<>(NoFileSetsHandler.handlersByName());
+    verbs.putAll(NoDatasetsHandler.handlersByName());
+    parts.forEach(part -> verbs.putAll(part.controlHandlers()));
+    return verbs;
+  }
+
+  /** Returns the extra sections that the services add to the status, keyed by JSON field name. */
+  Map<String, Supplier<JsonNode>> overviews() {
+    Map<String, Supplier<JsonNode>> overviews = new TreeMap<>();
+    parts.forEach(part -> overviews.put(part.statusFieldName(), part::statusJson));
+    return overviews;
+  }
+
+  Duration extraHandoverTime() {
+    return parts.stream()
+        .map(OptionalService::extraHandoverTime)
+        .reduce(Duration.ZERO, Duration::plus);
+  }
+
+  @Override
+  public void close() {
+    parts.forEach(OptionalService::close);
+  }
+}

@@ -1,0 +1,174 @@
+package io.ssyncd.daemon;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsException;
+import io.ssyncd.daemon.settings.SettingsFile;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles the {@code reload} request: rereads the configuration file, passes changed keys to the
+ * components that can apply them, and reports the keys that need a restart. An invalid file changes
+ * nothing.
+ */
+final class ReloadHandler implements ControlHandler {
+  private static final Logger log = LoggerFactory.getLogger(ReloadHandler.class);
+
+  private final @Nullable Path file;
+  private final Map<Pattern, Reloadable> parts = new LinkedHashMap<>();
+
+  /** The value of each configuration key that is currently in effect. */
+  private final SortedMap<String, String> appliedValues;
+
+  /**
+   * The keys whose last change could not be applied. Their effective value is unknown, so the next
+   * reload applies them again.
+   */
+  private final SortedSet<String> failedKeys = new TreeSet<>();
+
+  private final Consumer<Settings> settingsListener;
+
+  /** A component that can apply configuration changes while the daemon runs. */
+  interface Reloadable {
+    /**
+     * Applies changed settings.
+     *
+     * @param next the complete new settings
+     * @param changed the changed keys that belong to this component
+     * @throws IOException if the settings cannot be applied on this host
+     */
+    void applyChanges(Settings next, SortedSet<String> changed) throws IOException;
+  }
+
+  /**
+   * Creates the handler.
+   *
+   * @param file the configuration file, or null if the daemon was started without one
+   * @param settings the settings at startup
+   * @param settingsListener receives the complete new settings before any component does
+   */
+  ReloadHandler(@Nullable Path file, Settings settings, Consumer<Settings> settingsListener) {
+    this.file = file;
+    this.settingsListener = settingsListener;
+    this.appliedValues = new TreeMap<>(settings.values());
+  }
+
+  /**
+   * Registers the component that applies certain keys. Must be called before the first request.
+   *
+   * @param keys a regular expression that matches the component's keys
+   */
+  ReloadHandler register(String keys, Reloadable part) {
+    parts.put(Pattern.compile(keys), part);
+    return this;
+  }
+
+  @Override
+  public synchronized void handle(ObjectNode request, ControlResponse reply) throws IOException {
+    if (file == null) {
+      reply.sendError(
+          ExitCode.CONFIGURATION,
+          "there is nothing to reload, because the daemon was started without a configuration"
+              + " file");
+      return;
+    }
+    try {
+      ObjectNode result = applySettings(SettingsFile.read(file));
+      reply.sendResult(result.path("failed").isEmpty() ? ExitCode.OK : ExitCode.REFUSED, result);
+    } catch (SettingsException e) {
+      log.warn(
+          "{} is invalid and was not reloaded. The daemon cannot restart until you fix the errors"
+              + " that ssyncd --check lists.",
+          file);
+      reply.sendError(
+          ExitCode.CONFIGURATION,
+          "the configuration file is invalid, so the daemon keeps its current settings. Fix the"
+              + " file now, because the daemon cannot restart with it.\n"
+              + String.join("\n", e.problems()));
+    }
+  }
+
+  private ObjectNode applySettings(Settings next) {
+    settingsListener.accept(next);
+    SortedSet<String> restart = findChangedKeys(next.values());
+    SortedSet<String> taken = new TreeSet<>();
+    List<String> failures = new ArrayList<>();
+    parts.forEach(
+        (keys, part) -> {
+          SortedSet<String> matchingKeys = new TreeSet<>(restart);
+          matchingKeys.removeIf(key -> !keys.matcher(key).matches());
+          if (!matchingKeys.isEmpty()) {
+            try {
+              part.applyChanges(next, matchingKeys);
+              taken.addAll(matchingKeys);
+            } catch (IOException e) {
+              failedKeys.addAll(matchingKeys);
+              failures.add(String.join(", ", matchingKeys) + ": " + e.getMessage());
+            }
+            restart.removeAll(matchingKeys);
+          }
+        });
+    taken.forEach(key -> recordAppliedValue(key, next.values().get(key)));
+    failedKeys.removeAll(taken);
+    log.info(
+        "Reloaded {}. Settings applied: {}. Settings that need a restart: {}.",
+        file,
+        taken,
+        restart);
+    failures.forEach(
+        failure -> log.warn("The reload could not apply the changed setting {}", failure));
+    next.warnings().forEach(warning -> log.warn("{}: {}", warning.code(), warning.text()));
+    ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
+    putStringArray(result, "taken", taken);
+    putStringArray(result, "restart", restart);
+    putStringArray(result, "failed", failures);
+    putStringArray(
+        result, "warnings", next.warnings().stream().map(warning -> warning.text()).toList());
+    return result;
+  }
+
+  /**
+   * Returns the keys whose new value differs from the value in effect, plus the keys that
+   * previously failed to apply.
+   */
+  private SortedSet<String> findChangedKeys(SortedMap<String, String> next) {
+    SortedSet<String> changed = new TreeSet<>(appliedValues.keySet());
+    changed.addAll(next.keySet());
+    changed.removeIf(key -> Objects.equals(appliedValues.get(key), next.get(key)));
+    changed.addAll(failedKeys);
+    return changed;
+  }
+
+  private void recordAppliedValue(String key, @Nullable String value) {
+    if (value == null) {
+      appliedValues.remove(key);
+    } else {
+      appliedValues.put(key, value);
+    }
+  }
+
+  private static void putStringArray(ObjectNode result, String name, Iterable<String> texts) {
+    ArrayNode list = result.putArray(name);
+    texts.forEach(list::add);
+  }
+}

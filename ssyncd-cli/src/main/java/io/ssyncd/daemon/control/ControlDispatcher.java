@@ -1,0 +1,130 @@
+package io.ssyncd.daemon.control;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Dispatches each control socket request to the handler of its command, and converts exceptions
+ * into error messages and exit codes. To add a command, write a handler class and register the
+ * handler in the constructor.
+ */
+public final class ControlDispatcher implements ControlRequestDispatcher {
+  private static final Logger log = LoggerFactory.getLogger(ControlDispatcher.class);
+
+  private final Map<String, ControlHandler> byName = new TreeMap<>();
+
+  /**
+   * Creates a dispatcher with the built-in commands.
+   *
+   * @param quit starts the daemon's shutdown without blocking
+   */
+  public ControlDispatcher(SyncNode node, Runnable quit) {
+    this(node, quit, Map.of(), Duration.ZERO);
+  }
+
+  /**
+   * Creates a dispatcher whose status output has additional fields.
+   *
+   * @param more suppliers of the additional status fields, by field name
+   * @param delay the extra time that a leadership transfer may take; see {@link
+   *     OptionalService#extraHandoverTime}
+   */
+  public ControlDispatcher(
+      SyncNode node, Runnable quit, Map<String, Supplier<JsonNode>> more, Duration delay) {
+    register(new StatusHandlers(node, more).handlersByName());
+    register(new MembershipHandlers(node).handlersByCommand());
+    register(new RecordQueryHandlers(node).handlersByName());
+    register(new StartStopHandlers(node).handlersByCommand());
+    register(Map.of("clear", new ClearHandler(node)));
+    register(Map.of("purge", new PurgeHandler(node)));
+    register(Map.of("write", new WriteHandler(node)));
+    register(Map.of("watch", new WatchHandler(node)));
+    register(Map.of("digest", new DigestHandler(node)));
+    register(Map.of("diff", new RecordDiffHandler(node)));
+    register(new SnapshotHandlers(node).handlersByName());
+    register(Map.of("switch", new SwitchHandler(node, delay)));
+    register(new FindAndHistoryHandlers(node).handlersByCommand());
+    register(Map.of("top", new TopHandler(node)));
+    register(Map.of("drain", new DrainHandler(node, delay, quit)));
+    register(Map.of("maintenance", new MaintenanceHandler(node, delay)));
+    register(Map.of("quit", new QuitHandler(delay, quit)));
+    register(Map.of("ping", new PingHandler()));
+  }
+
+  /**
+   * Creates a dispatcher for pair mode, in which some commands behave as they did in the legacy C++
+   * ssyncd.
+   */
+  public static ControlDispatcher forPairMode(SyncNode node, Runnable quit) {
+    ControlDispatcher verbs = new ControlDispatcher(node, quit);
+    verbs.byName.put("write", new PairModeWriteHandler(node));
+    for (String name : Set.of("mode", "show", "count")) {
+      verbs.byName.computeIfPresent(name, (same, verb) -> new LeaderAwaitingHandler(node, verb));
+    }
+    return verbs;
+  }
+
+  /**
+   * Registers handlers by command name. Must be called before the first request.
+   *
+   * @throws IllegalStateException if a name is already registered
+   */
+  public void register(Map<String, ControlHandler> more) {
+    more.forEach(
+        (name, verb) -> {
+          if (byName.putIfAbsent(name, verb) != null) {
+            throw new IllegalStateException("duplicate control command: " + name);
+          }
+        });
+  }
+
+  Set<String> commandNames() {
+    return Collections.unmodifiableSet(byName.keySet());
+  }
+
+  @Override
+  public void dispatch(ObjectNode request, ControlResponse reply) throws IOException {
+    String name = request.path("verb").asText();
+    ControlHandler verb = byName.get(name);
+    if (verb == null) {
+      reply.sendError(
+          ExitCode.USAGE, "the daemon does not know the command " + UntrustedText.quote(name));
+      return;
+    }
+    try {
+      verb.handle(request, reply);
+    } catch (IllegalArgumentException e) {
+      reply.sendError(ExitCode.USAGE, String.valueOf(e.getMessage()));
+    } catch (UnknownFarmException e) {
+      reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
+    } catch (LogUnavailableException e) {
+      reply.sendError(ExitCode.TRY_AGAIN, String.valueOf(e.getMessage()));
+    } catch (NotPermittedException e) {
+      reply.sendError(ExitCode.NO_PERMISSION, String.valueOf(e.getMessage()));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      reply.sendError(ExitCode.TRY_AGAIN, "the daemon is stopping");
+    } catch (RuntimeException e) {
+      log.error(
+          "The control command {} failed because of an internal error.",
+          UntrustedText.quote(name),
+          e);
+      reply.sendError(
+          ExitCode.INTERNAL,
+          "the command failed because of an internal error; the daemon's log has the details for a"
+              + " bug report");
+    }
+  }
+}

@@ -1,0 +1,85 @@
+package io.ssyncd.daemon.control;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningSubjects;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Responds to control socket requests while this daemon is waiting to take part in its cluster. */
+public final class NotInClusterHandler implements ControlRequestDispatcher {
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final String name;
+  private final @Nullable String cluster;
+  private final String warningCode;
+  private final Supplier<String> waitReason;
+  private final Runnable quit;
+  private final Instant since = Instant.now();
+
+  /**
+   * @param cluster the cluster name, or null if not yet known
+   * @param warningCode the code of the warning that {@code status} reports
+   * @param waitReason supplies a message that describes what the daemon is waiting for
+   * @param quit cancels the wait
+   */
+  public NotInClusterHandler(
+      String name,
+      @Nullable String cluster,
+      String warningCode,
+      Supplier<String> waitReason,
+      Runnable quit) {
+    this.name = name;
+    this.cluster = cluster;
+    this.warningCode = warningCode;
+    this.waitReason = waitReason;
+    this.quit = quit;
+  }
+
+  @Override
+  public void dispatch(ObjectNode request, ControlResponse reply) throws IOException {
+    switch (request.path("verb").asText()) {
+      case "ping" -> reply.sendResult(ExitCode.OK, pidJson().put("waiting", waitReason.get()));
+      case "mode" -> reply.sendResult(ExitCode.OK, JSON.objectNode().put("mode", "backup"));
+      case "status" -> reply.sendResult(ExitCode.NO_QUORUM, status());
+      case "quit" -> {
+        try {
+          reply.sendResult(ExitCode.OK, pidJson());
+        } finally {
+          quit.run();
+        }
+      }
+      default -> reply.sendError(ExitCode.TRY_AGAIN, waitReason.get());
+    }
+  }
+
+  private static ObjectNode pidJson() {
+    return JSON.objectNode().put("pid", ProcessHandle.current().pid());
+  }
+
+  /**
+   * Returns a status document in the regular JSON format, with placeholder values because no
+   * cluster state is known.
+   */
+  private ObjectNode status() {
+    ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);
+    node.put("role", "candidate").put("state", "FOLLOWER").put("stateSince", since.toString());
+    node.putNull("leader").put("cluster", cluster);
+    node.put("term", 0).put("epoch", 0).put("quorum", false).put("inSync", false);
+    node.put("commitIndex", 0).put("appliedIndex", 0).putNull("digest");
+    node.putArray("members");
+    ObjectNode sessions = node.putObject("sessions");
+    StatusJson.alwaysListedKinds().forEach(sessions::putObject);
+    node.putArray("sinks");
+    node.putArray("sources");
+    node.putArray("queues");
+    Warning warning =
+        WarningSubjects.withDefaults(new Warning(warningCode, waitReason.get()), name);
+    node.putArray("warnings").add(WarningsJson.encode(warning));
+    return node;
+  }
+}

@@ -1,0 +1,149 @@
+package io.ssyncd.daemon.data;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.Datasets;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Handles the control commands for datasets. A command can take hours, so each runs on its own
+ * thread while the client receives progress messages. A client that disconnects frees its control
+ * connection but does not cancel the command.
+ */
+final class DatasetHandlers {
+  static final int MAX_CONCURRENT_COMMANDS = Dataset.MAX_DATASETS;
+
+  private static final long PROGRESS_INTERVAL_MS = 500;
+
+  private final Datasets sets;
+
+  /** Runs each command on its own thread, and keeps no idle threads. */
+  private final ExecutorService commands =
+      new ThreadPoolExecutor(
+          0,
+          MAX_CONCURRENT_COMMANDS,
+          0,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          Threads.daemonFactory("ssyncd-data-command"));
+
+  DatasetHandlers(Datasets sets) {
+    this.sets = sets;
+  }
+
+  Map<String, ControlHandler> handlersByName() {
+    return Map.of(
+        "data-status", this::status,
+        "data-start", this::start,
+        "data-snapshot", this::snapshot,
+        "data-pull", this::pull,
+        "data-drop", this::drop);
+  }
+
+  private void status(ObjectNode request, ControlResponse reply) throws IOException {
+    String name = request.path("set").asText("");
+    List<DatasetStatus> wanted =
+        sets.status().stream().filter(set -> name.isEmpty() || set.name().equals(name)).toList();
+    if (wanted.isEmpty() && !name.isEmpty()) {
+      reply.sendError(
+          ExitCode.REFUSED,
+          "there is no dataset named " + name + ". Run ssyncdctl data to list the datasets");
+      return;
+    }
+    boolean healthy = wanted.stream().allMatch(DatasetHandlers::isHealthy);
+    reply.sendResult(healthy ? ExitCode.OK : ExitCode.REFUSED, DatasetJson.status(wanted));
+  }
+
+  private static boolean isHealthy(DatasetStatus set) {
+    return set.liveMember() != null
+        && set.serving()
+        && set.failingMembers().isEmpty()
+        && set.replicas().stream()
+            .allMatch(copy -> copy.reachable() && copy.state() == DatasetStatus.State.SAME);
+  }
+
+  private void start(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    String set = requireField(request, "set");
+    boolean force = request.path("force").asBoolean();
+    run(() -> DatasetJson.generationResult(set, sets.start(set, force)), reply);
+  }
+
+  private void snapshot(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    String set = requireField(request, "set");
+    run(() -> DatasetJson.generationResult(set, sets.snapshot(set)), reply);
+  }
+
+  private void pull(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    String set = requireField(request, "set");
+    run(() -> DatasetJson.generationResult(set, sets.pull(set)), reply);
+  }
+
+  private void drop(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    String name = requireField(request, "name");
+    boolean dryRun = request.path("dryRun").asBoolean();
+    run(() -> DatasetJson.dropResult(name, dryRun, sets.drop(name, dryRun)), reply);
+  }
+
+  private static String requireField(ObjectNode request, String field) {
+    String text = request.path(field).asText("");
+    if (text.isEmpty()) {
+      throw new IllegalArgumentException(
+          "the request lacks the field '"
+              + field
+              + "'. Run ssyncdctl data to list the datasets and preserved copies");
+    }
+    return text;
+  }
+
+  private void run(Callable<ObjectNode> command, ControlResponse reply)
+      throws IOException, InterruptedException {
+    try {
+      reply.sendResult(ExitCode.OK, await(commands.submit(command), reply));
+    } catch (RejectedExecutionException e) {
+      reply.sendError(
+          ExitCode.TRY_AGAIN,
+          MAX_CONCURRENT_COMMANDS + " dataset commands are already running. Try again later");
+    } catch (ExecutionException e) {
+      if (!(e.getCause() instanceof IOException failure)) {
+        throw new IllegalStateException("a dataset command failed unexpectedly", e.getCause());
+      }
+      boolean refused = DatasetException.reasonOf(failure) == DatasetException.Reason.REFUSED;
+      reply.sendError(
+          refused ? ExitCode.REFUSED : ExitCode.TRY_AGAIN,
+          Objects.requireNonNullElse(failure.getMessage(), failure.toString()));
+    }
+  }
+
+  private static ObjectNode await(Future<ObjectNode> end, ControlResponse reply)
+      throws IOException, InterruptedException, ExecutionException {
+    while (true) {
+      try {
+        return end.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException notYet) {
+        reply.sendProgress("waiting for the dataset command to finish");
+      }
+    }
+  }
+}

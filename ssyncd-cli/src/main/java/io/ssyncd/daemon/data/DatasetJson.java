@@ -1,0 +1,69 @@
+package io.ssyncd.daemon.data;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.Generation;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+
+/** Formats datasets as JSON, as specified in docs/reference/json.md. */
+final class DatasetJson {
+  private DatasetJson() {}
+
+  static ObjectNode status(List<DatasetStatus> sets) {
+    return newDocument().set("sets", toJsonArray(sets));
+  }
+
+  static ObjectNode generationResult(String set, Generation generation) {
+    return newDocument().put("set", set).put("generation", generation.name().toString());
+  }
+
+  static ObjectNode dropResult(String name, boolean dryRun, List<String> places) {
+    ObjectNode document = newDocument().put("name", name).put("dryRun", dryRun);
+    places.forEach(document.putArray("dropped")::add);
+    return document;
+  }
+
+  static ArrayNode toJsonArray(List<DatasetStatus> sets) {
+    ArrayNode all = JsonNodeFactory.instance.arrayNode();
+    sets.forEach(set -> putDataset(set, all.addObject()));
+    return all;
+  }
+
+  private static void putDataset(DatasetStatus set, ObjectNode to) {
+    List<Generation> kept = set.generations();
+    to.put("name", set.name())
+        .put("live", set.liveMember())
+        .put("serving", set.serving())
+        .put("origin", set.origin())
+        .put("generation", kept.isEmpty() ? null : kept.get(kept.size() - 1).name().toString());
+    ArrayNode generations = to.putArray("generations");
+    for (Generation each : kept) {
+      generations
+          .addObject()
+          .put("name", each.name().toString())
+          .put("at", Instant.ofEpochMilli(each.takenMs()).toString());
+    }
+    ArrayNode copies = to.putArray("copies");
+    set.replicas().forEach(copy -> putReplica(copy, copies.addObject()));
+    set.failingMembers().forEach(to.putArray("failing")::add);
+    set.preservedCopies().forEach(to.putArray("aside")::add);
+    to.put("freeBytes", set.freeBytes() < 0 ? null : Long.valueOf(set.freeBytes()));
+  }
+
+  private static void putReplica(DatasetStatus.Replica copy, ObjectNode to) {
+    to.put("member", copy.member())
+        .put("reachable", copy.reachable())
+        .put("state", copy.state().name().toLowerCase(Locale.ROOT))
+        .put("holds", copy.generation() == null ? null : copy.generation().toString())
+        .put("ageSeconds", copy.age() == null ? null : Long.valueOf(copy.age().toSeconds()))
+        .put("bytesBehind", copy.bytesBehind());
+  }
+
+  private static ObjectNode newDocument() {
+    return JsonNodeFactory.instance.objectNode().put("version", 1);
+  }
+}

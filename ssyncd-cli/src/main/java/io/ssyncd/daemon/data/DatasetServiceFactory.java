@@ -1,0 +1,68 @@
+package io.ssyncd.daemon.data;
+
+import io.ssyncd.daemon.control.OptionalService;
+import io.ssyncd.daemon.hooks.HookRunner;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.cluster.DatasetClusterService;
+import io.ssyncd.data.disk.DatasetDrivers;
+import io.ssyncd.node.ClusterService;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** Creates the dataset service on this host from settings that have a {@code data} section. */
+public final class DatasetServiceFactory {
+  private DatasetServiceFactory() {}
+
+  /**
+   * Creates the dataset service for a node that has not started yet.
+   *
+   * @param hooks the hooks that start and stop the applications that write to the datasets
+   * @param node receives the state machine of the datasets
+   */
+  public static OptionalService create(
+      Settings settings, HookRunner hooks, Consumer<ClusterService> node) {
+    DataConfig config = settings.data().orElseThrow();
+    DatasetClusterService data =
+        new DatasetClusterService(
+            config, settings.node().log(), DatasetDrivers::create, new HookedWriters(hooks));
+    node.accept(data);
+    return new DatasetServicePart(data, !config.sets().isEmpty());
+  }
+
+  /**
+   * Returns one message, naming the configuration key, for each dataset that this host cannot
+   * store. The list is empty on a witness, which stores no datasets.
+   */
+  public static List<String> findHostProblems(Settings settings) {
+    List<String> all = new ArrayList<>();
+    if (!settings.node().log().self().witness()) {
+      for (Dataset set : settings.data().orElseThrow().sets()) {
+        DatasetDrivers.findProblem(set)
+            .ifPresent(
+                why ->
+                    all.add(
+                        "ssyncd.data.sets."
+                            + set.name()
+                            + " cannot be used on this member: "
+                            + why));
+      }
+    }
+    return all;
+  }
+
+  private record HookedWriters(HookRunner hooks) implements DatasetApplications {
+    @Override
+    public boolean haveStopped() {
+      return hooks.isIdleFollower();
+    }
+
+    @Override
+    public void onDatasetLive(String set) {
+      hooks.onDatasetLive(set);
+    }
+  }
+}

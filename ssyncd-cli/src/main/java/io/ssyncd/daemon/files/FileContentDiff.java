@@ -1,0 +1,147 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeEntry;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Produces line diffs of changed files, limited to the files that the client is allowed to read.
+ */
+final class FileContentDiff {
+  private static final Logger log = LoggerFactory.getLogger(FileContentDiff.class);
+
+  /** Files larger than this are listed without a line diff. */
+  private static final int MAX_FILE_BYTES = 256 * 1024;
+
+  /** Once the diffs reach this total size, the remaining files are listed without a line diff. */
+  private static final int MAX_TOTAL_CHARS = 1024 * 1024;
+
+  private final FileSets sets;
+  private final FileSet set;
+  private final FileReadPermissions before;
+  private final FileReadPermissions live;
+  private final int requiredReadBits;
+  private int chars;
+
+  /**
+   * Prepares a comparison between a baseline manifest and this host's current files.
+   *
+   * @param requiredReadBits the mode bits of which a file needs at least one for its contents to be
+   *     shown; 0 shows all files
+   */
+  FileContentDiff(
+      FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
+    this.sets = sets;
+    this.set = set;
+    this.before = new FileReadPermissions(set.path(), before);
+    this.live = new FileReadPermissions(set.path(), live);
+    this.requiredReadBits = requiredReadBits;
+  }
+
+  /**
+   * Adds the line diff to the file's JSON object, or the reason why the diff is hidden. Adds
+   * nothing if the contents are equal.
+   */
+  void addDiff(ObjectNode file, TreeDiff.Change change) {
+    TreeEntry old = regularFileOrNull(change.before());
+    TreeEntry now = regularFileOrNull(change.after());
+    if (Objects.equals(hash(old), hash(now))) {
+      return;
+    }
+    if (isHidden(old, before) || isHidden(now, live)) {
+      file.put("hidden", "private");
+    } else if (size(old) > MAX_FILE_BYTES || size(now) > MAX_FILE_BYTES) {
+      file.put("hidden", "large");
+    } else if (chars >= MAX_TOTAL_CHARS) {
+      file.put("hidden", "enough");
+    } else {
+      compare(file, old, now);
+    }
+  }
+
+  private void compare(ObjectNode file, @Nullable TreeEntry old, @Nullable TreeEntry now) {
+    try {
+      String one = decodeText(old == null ? new byte[0] : readStored(old));
+      String other = decodeText(now == null ? new byte[0] : readLocal(now));
+      ArrayNode list = file.putArray("lines");
+      for (String line : LineDiff.of(one, other)) {
+        list.add(line);
+        chars += line.length();
+      }
+    } catch (CharacterCodingException e) {
+      file.put("hidden", "binary");
+    } catch (IOException e) {
+      // Another member's unpublished edits exist only on that member, so their contents cannot be
+      // read here.
+      log.debug(
+          "File set {}: cannot read the contents of {} for ssyncdctl files diff.",
+          set.name(),
+          file.path("path"),
+          e);
+      file.put("hidden", "elsewhere");
+    }
+  }
+
+  private byte[] readStored(TreeEntry entry) throws IOException {
+    return sets.read(set.name(), Objects.requireNonNull(entry.hash()), MAX_FILE_BYTES);
+  }
+
+  /**
+   * Reads the local file, which is the only source of unpublished edits. Falls back to the stored
+   * contents if the file has become a symbolic link or no longer matches the entry's hash.
+   */
+  private byte[] readLocal(TreeEntry entry) throws IOException {
+    Path file = set.path().resolve(entry.path());
+    if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+      try (InputStream from = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+        byte[] bytes = from.readNBytes(MAX_FILE_BYTES);
+        if (Hash.of(bytes).equals(entry.hash())) {
+          return bytes;
+        }
+      }
+    }
+    return readStored(entry);
+  }
+
+  private static String decodeText(byte[] bytes) throws CharacterCodingException {
+    String text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+    if (text.indexOf('\0') >= 0) {
+      throw new CharacterCodingException();
+    }
+    return text;
+  }
+
+  private static @Nullable TreeEntry regularFileOrNull(@Nullable TreeEntry entry) {
+    return entry == null || entry.type() != TreeEntry.Type.FILE ? null : entry;
+  }
+
+  private static @Nullable Hash hash(@Nullable TreeEntry file) {
+    return file == null ? null : file.hash();
+  }
+
+  private static long size(@Nullable TreeEntry file) {
+    return file == null ? 0 : file.size();
+  }
+
+  private boolean isHidden(@Nullable TreeEntry file, FileReadPermissions of) {
+    return file != null
+        && requiredReadBits != 0
+        && (of.effectiveReadBits(file) & requiredReadBits) == 0;
+  }
+}

@@ -1,0 +1,73 @@
+package io.ssyncd.daemon.files;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeEntry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Computes whether the group and other users can read a file, from the modes of the file and of all
+ * its parent directories.
+ */
+final class FileReadPermissions {
+  /** The mode bits for read permission of the group and, below, of other users. */
+  static final int GROUP = 040;
+
+  static final int OTHERS = 04;
+
+  /**
+   * For each directory, the group and other read bits that remain effective given the search
+   * permissions along its path.
+   */
+  private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
+
+  /**
+   * @param root the file set's directory on this host
+   */
+  FileReadPermissions(Path root, Manifest tree) {
+    readBitsByDirectory.put("", readBitsAllowedByAncestors(root));
+    for (TreeEntry entry : tree.entries()) {
+      if (entry.type() == TreeEntry.Type.DIRECTORY) {
+        // Reading a file requires search (x) permission on its directory. The shift moves each x
+        // bit to the position of the r bit.
+        int enters = (entry.mode() << 2) & (GROUP | OTHERS);
+        readBitsByDirectory.put(entry.path(), parentReadBits(entry) & enters);
+      }
+    }
+  }
+
+  /**
+   * Returns which of the read bits {@link #GROUP} and {@link #OTHERS} are effective for the file.
+   */
+  int effectiveReadBits(TreeEntry file) {
+    return file.mode() & parentReadBits(file);
+  }
+
+  /**
+   * Returns the read bits that the entry's parent directory allows, or 0 if the parent is unknown.
+   * A manifest lists each directory before its contents.
+   */
+  private int parentReadBits(TreeEntry entry) {
+    int slash = entry.path().lastIndexOf('/');
+    return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
+  }
+
+  private static int readBitsAllowedByAncestors(Path root) {
+    int readBits = GROUP | OTHERS;
+    try {
+      for (Path at = root.toRealPath(); at != null; at = at.getParent()) {
+        Set<PosixFilePermission> modes = Files.getPosixFilePermissions(at);
+        readBits &= modes.contains(PosixFilePermission.GROUP_EXECUTE) ? ~0 : ~GROUP;
+        readBits &= modes.contains(PosixFilePermission.OTHERS_EXECUTE) ? ~0 : ~OTHERS;
+      }
+      return readBits;
+    } catch (IOException e) {
+      return 0; // If the permissions cannot be read, assume that only the owner has access.
+    }
+  }
+}

@@ -1,0 +1,124 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlAccessRole;
+import io.ssyncd.daemon.control.ControlClientCredentials;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.NotPermittedException;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles {@code files-diff}, which compares this host's files with a version or with another
+ * member. Viewers see the contents of world-readable files, and operators also those of
+ * group-readable files. Only root can see all contents, with {@code --reveal}.
+ */
+final class FileSetDiffHandler extends SingleFileSetHandler {
+  private static final Logger log = LoggerFactory.getLogger(FileSetDiffHandler.class);
+
+  private static final int MAX_FILES = 1000;
+
+  FileSetDiffHandler(FileSets sets) {
+    super(sets);
+  }
+
+  @Override
+  void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+      throws IOException,
+          InterruptedException,
+          RefusedException,
+          LogUnavailableException,
+          NotPermittedException {
+    String name = set.set().name();
+    ControlClientCredentials access = reply.clientCredentials();
+    boolean reveal = request.path("reveal").asBoolean();
+    if (reveal && !access.isRootOrDaemonUser()) {
+      throw new NotPermittedException(
+          "only root may use --reveal, because it shows the contents of private files");
+    }
+    if (reveal) {
+      log.info(
+          "File set {}: ssyncdctl files diff --reveal showed private file contents to user {}.",
+          name,
+          access.user());
+    }
+    String of = resolveBaseline(request.path("of").asText(""), set.current());
+    Manifest before = of.isEmpty() ? Manifest.EMPTY : readManifest(name, of, reply);
+    Manifest live = readManifest(name, "", reply);
+    int readers =
+        access.role() == ControlAccessRole.VIEWERS
+            ? FileReadPermissions.OTHERS
+            : FileReadPermissions.GROUP | FileReadPermissions.OTHERS;
+    FileContentDiff lines =
+        new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
+    List<TreeDiff.Change> changes = TreeDiff.of(before, live);
+    // For a file that this member cannot publish, the manifest keeps the last published state, so
+    // the comparison alone would miss the difference.
+    List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
+    boolean equal = changes.isEmpty() && withheld.isEmpty();
+    ObjectNode result =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("version", 1)
+            .put("set", name)
+            .put("against", of)
+            .put("result", equal ? "equal" : "differs")
+            .put("more", Math.max(0, changes.size() - MAX_FILES));
+    if (!withheld.isEmpty()) {
+      result.put("withheld", WithheldPath.describe(withheld));
+    }
+    ArrayNode files = result.putArray("files");
+    for (TreeDiff.Change change : changes.subList(0, Math.min(MAX_FILES, changes.size()))) {
+      ObjectNode file =
+          files.addObject().put("path", change.path()).put("change", change.changeType());
+      ArrayNode what = file.putArray("what");
+      change.changedAttributes().forEach(what::add);
+      file.set("before", entryJson(change.before()));
+      file.set("after", entryJson(change.after()));
+      lines.addDiff(file, change);
+    }
+    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, result);
+  }
+
+  /**
+   * Returns the requested baseline, defaulting to the current version number. Returns an empty
+   * string if none was requested and no version exists.
+   */
+  private static String resolveBaseline(String requested, @Nullable FileSetVersion current) {
+    return !requested.isEmpty() || current == null ? requested : Long.toString(current.number());
+  }
+
+  private Manifest readManifest(String name, String of, ControlResponse reply)
+      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+    return FileSetOperationWaiter.await(
+        sets.manifest(name, of), () -> "reading " + (of.isEmpty() ? "the local files" : of), reply);
+  }
+
+  private static @Nullable ObjectNode entryJson(@Nullable TreeEntry entry) {
+    return entry == null
+        ? null
+        : JsonNodeFactory.instance
+            .objectNode()
+            .put("type", entry.type().name().toLowerCase(Locale.ROOT))
+            .put("mode", "%04o".formatted(entry.mode()))
+            .put("owner", entry.owner())
+            .put("group", entry.group())
+            .put("size", entry.size())
+            .put("target", entry.target());
+  }
+}

@@ -1,0 +1,56 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * Handles {@code files-dismiss}, which marks conflict copies as resolved. Unlike the other file set
+ * commands, this one also works on a member that does not hold the file set.
+ */
+final class FileSetDismissHandler implements ControlHandler {
+  private final FileSets sets;
+
+  FileSetDismissHandler(FileSets sets) {
+    this.sets = sets;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException {
+    String set = request.path("set").asText();
+    List<Dismissal> results;
+    try {
+      results =
+          FileSetOperationWaiter.await(
+              sets.dismiss(set),
+              () ->
+                  "waiting for the members to dismiss their conflict copies (saved local edits that"
+                      + " were overwritten)",
+              reply);
+    } catch (RefusedException | IllegalArgumentException e) {
+      reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
+      return;
+    }
+    ObjectNode document = JsonNodeFactory.instance.objectNode().put("set", set);
+    ArrayNode members = document.putArray("members");
+    for (Dismissal each : results) {
+      members
+          .addObject()
+          .put("name", each.member())
+          .put("copies", each.copies())
+          .put("error", each.error());
+    }
+    boolean complete = results.stream().allMatch(each -> each.error() == null);
+    reply.sendResult(complete ? ExitCode.OK : ExitCode.TRY_AGAIN, document);
+  }
+}

@@ -1,0 +1,81 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Handles {@code files-history}, which lists the versions of a file set, or only the versions that
+ * changed one path.
+ */
+final class FileSetHistoryHandler extends SingleFileSetHandler {
+  FileSetHistoryHandler(FileSets sets) {
+    super(sets);
+  }
+
+  @Override
+  void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+    String name = set.set().name();
+    String path = request.path("path").asText("");
+    List<FileSetVersion> versions = sets.history(name);
+    if (!path.isEmpty()) {
+      versions = versionsChangingPath(name, path, versions, reply);
+    }
+    ObjectNode result =
+        JsonNodeFactory.instance.objectNode().put("version", 1).put("set", name).put("path", path);
+    FileSetVersion current = set.current();
+    result.put("current", current == null ? null : current.number());
+    ArrayNode list = result.putArray("versions");
+    versions.forEach(version -> list.add(FileSetJson.versionJson(version)));
+    reply.sendResult(
+        versions.isEmpty() && !path.isEmpty() ? ExitCode.NOT_FOUND : ExitCode.OK, result);
+  }
+
+  /**
+   * Returns the versions in which the path differs from their base version. Dropped versions are
+   * omitted, because they were never installed.
+   */
+  private List<FileSetVersion> versionsChangingPath(
+      String name, String path, List<FileSetVersion> all, ControlResponse reply)
+      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+    List<FileSetVersion> versions =
+        all.stream().filter(version -> version.state() != FileSetVersion.State.DROPPED).toList();
+    Map<Long, Optional<TreeEntry>> entries = new HashMap<>();
+    entries.put(0L, Optional.empty());
+    for (FileSetVersion version : versions) {
+      Manifest tree =
+          FileSetOperationWaiter.await(
+              sets.manifest(name, Long.toString(version.number())),
+              () -> "reading version " + version.number(),
+              reply);
+      entries.put(
+          version.number(),
+          tree.entries().stream().filter(entry -> entry.path().equals(path)).findFirst());
+    }
+    return versions.stream()
+        .filter(
+            version -> {
+              Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
+              // The base of the oldest retained version is unknown, so that version is listed if it
+              // contains the path.
+              Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
+              return TreeDiff.differ(before.orElse(null), now.orElse(null));
+            })
+        .toList();
+  }
+}

@@ -1,0 +1,93 @@
+package io.ssyncd.daemon.files;
+
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+
+/** Waits for a file set operation and sends progress messages to the client. */
+final class FileSetOperationWaiter {
+  private static final long PROGRESS_INTERVAL_MS = 500;
+
+  private FileSetOperationWaiter() {}
+
+  /**
+   * Waits until the operation completes. The operation continues even if the client disconnects.
+   *
+   * @param progress supplies the progress message
+   * @throws RefusedException if the operation was rejected
+   * @throws LogUnavailableException if the operation is temporarily impossible
+   * @throws IOException if the client has disconnected
+   */
+  static <T> T await(
+      CompletableFuture<T> operation, Supplier<String> progress, ControlResponse reply)
+      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+    while (true) {
+      try {
+        return operation.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException notYet) {
+        reply.sendProgress(progress.get());
+      } catch (ExecutionException e) {
+        throw rethrowIfExpected(e.getCause() == null ? e : e.getCause());
+      }
+    }
+  }
+
+  /**
+   * Rethrows a failure that a handler can report to the client. Any other failure is a bug, and is
+   * returned wrapped for the caller to throw.
+   */
+  private static IllegalStateException rethrowIfExpected(Throwable cause)
+      throws RefusedException, LogUnavailableException {
+    if (cause instanceof RefusedException refused) {
+      throw refused;
+    }
+    if (cause instanceof LogUnavailableException unavailable) {
+      throw unavailable;
+    }
+    if (cause instanceof IllegalArgumentException misuse) {
+      throw misuse;
+    }
+    if (cause instanceof IOException failed) {
+      // The I/O error comes from a disk or another member, so it must not be mistaken for a client
+      // disconnect.
+      throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
+    }
+    return new IllegalStateException("a file set command failed unexpectedly", cause);
+  }
+
+  /**
+   * Returns a progress message with the current stage of the file set's pending version and the
+   * members that have not finished.
+   */
+  static String describeProgress(FileSets sets, String name) {
+    FileSetStatus status =
+        sets.status().stream()
+            .filter(each -> each.set().name().equals(name))
+            .findFirst()
+            .orElse(null);
+    if (status == null || status.coming() == null) {
+      return "reading the files";
+    }
+    List<String> open =
+        status.members().stream()
+            .filter(member -> member.reachable() && !member.text().isEmpty())
+            .map(member -> member.name() + " (" + member.text() + ")")
+            .toList();
+    String what =
+        switch (status.coming().state()) {
+          case STAGED -> "members are fetching and checking the new version of the file set";
+          case LIVE -> "members are reloading their services one at a time";
+          default -> "the change to the file set is complete";
+        };
+    return open.isEmpty() ? what : what + ": " + String.join("; ", open);
+  }
+}

@@ -1,0 +1,165 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlClientCredentials;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.NotPermittedException;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Handles {@code files-write} and {@code files-restore}, which publish a version of a file set to
+ * all members.
+ */
+final class FileSetPublishHandlers {
+  /** The note on a version is limited in size because the note is stored in the Raft log. */
+  private static final int MAX_NOTE_BYTES = 200;
+
+  private final FileSets sets;
+
+  FileSetPublishHandlers(FileSets sets) {
+    this.sets = sets;
+  }
+
+  Map<String, ControlHandler> handlersByName() {
+    return Map.of(
+        "files-write", new PublishHandler(sets), "files-restore", new RestoreHandler(sets));
+  }
+
+  private static final class PublishHandler extends SingleFileSetHandler {
+    PublishHandler(FileSets sets) {
+      super(sets);
+    }
+
+    @Override
+    void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+        throws IOException,
+            InterruptedException,
+            RefusedException,
+            LogUnavailableException,
+            NotPermittedException {
+      String note = request.path("note").asText("");
+      if (note.getBytes(StandardCharsets.UTF_8).length > MAX_NOTE_BYTES) {
+        throw new IllegalArgumentException(
+            "the note must not be longer than " + MAX_NOTE_BYTES + " bytes");
+      }
+      boolean dryRun = request.path("dryRun").asBoolean();
+      CompletableFuture<FileSetVersion> publication =
+          sets.publish(
+              set.set().name(),
+              parseSourceDirectory(request, reply.clientCredentials()),
+              note,
+              dryRun,
+              request.path("force").asBoolean());
+      awaitAndReply(sets, set, publication, dryRun, reply);
+    }
+
+    /**
+     * Returns the directory given with {@code --from}. Only root may use the option, because the
+     * daemon reads the directory with its own privileges (usually root's) and publishes the
+     * contents to all members.
+     */
+    private static Optional<Path> parseSourceDirectory(
+        ObjectNode request, ControlClientCredentials access)
+        throws NotPermittedException, RefusedException {
+      if (!request.hasNonNull("from")) {
+        return Optional.empty();
+      }
+      if (!access.isRootOrDaemonUser()) {
+        throw new NotPermittedException(
+            "only root may use --from, because that option can publish any directory that the"
+                + " daemon can read. Omit --from to publish the file set's own directory");
+      }
+      try {
+        Path from = Path.of(request.path("from").asText());
+        if (from.isAbsolute()) {
+          if (!Files.isDirectory(from)) {
+            throw new RefusedException(
+                RefusedException.Reason.SHRUNK,
+                from
+                    + " is not a directory that the daemon can access. The systemd unit hides /home"
+                    + " and /root from the daemon");
+          }
+          return Optional.of(from);
+        }
+      } catch (InvalidPathException e) {
+        throw new IllegalArgumentException("--from is not a valid path: " + e.getReason(), e);
+      }
+      throw new IllegalArgumentException("--from must be an absolute path");
+    }
+  }
+
+  private static final class RestoreHandler extends SingleFileSetHandler {
+    RestoreHandler(FileSets sets) {
+      super(sets);
+    }
+
+    @Override
+    void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+        throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+      String name = set.set().name();
+      if (request.path("lastKnown").asBoolean()) {
+        FileSetVersion written =
+            FileSetOperationWaiter.await(
+                sets.restoreLastKnown(name),
+                () ->
+                    "restoring the file set's directory from the newest version stored on this"
+                        + " member",
+                reply);
+        reply.sendResult(
+            ExitCode.OK,
+            FileSetJson.versionDocument(written).put("set", name).put("result", "last-known"));
+        return;
+      }
+      long version = request.path("number").asLong();
+      if (version < 0) {
+        throw new IllegalArgumentException(
+            "the version must be a number that ssyncdctl files history lists");
+      }
+      awaitAndReply(sets, set, sets.restore(name, version), /* dryRun= */ false, reply);
+    }
+  }
+
+  /** Waits for the publication to finish, and sends the outcome to the client. */
+  private static void awaitAndReply(
+      FileSets sets,
+      FileSetStatus before,
+      CompletableFuture<FileSetVersion> publication,
+      boolean dryRun,
+      ControlResponse reply)
+      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+    String name = before.set().name();
+    FileSetVersion end =
+        FileSetOperationWaiter.await(
+            publication, () -> FileSetOperationWaiter.describeProgress(sets, name), reply);
+    String result = outcomeName(before.current(), end, dryRun);
+    boolean good = !result.equals("dropped") && !result.equals("back");
+    reply.sendResult(
+        good ? ExitCode.OK : ExitCode.REFUSED,
+        FileSetJson.versionDocument(end).put("set", name).put("result", result));
+  }
+
+  /** Returns the value of the JSON field {@code result} for a finished publication. */
+  static String outcomeName(@Nullable FileSetVersion before, FileSetVersion end, boolean dryRun) {
+    return switch (end.state()) {
+      case DROPPED -> dryRun && (end.why() == null || end.why().isEmpty()) ? "dry-run" : "dropped";
+      case BACK -> "back";
+      case STAGED, LIVE, PROVEN ->
+          before != null && before.number() == end.number() ? "unchanged" : "live";
+    };
+  }
+}

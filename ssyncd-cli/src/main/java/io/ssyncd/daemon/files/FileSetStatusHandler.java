@@ -1,0 +1,61 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Handles {@code files-status}, which reports whether all members have the same files. Uses the
+ * members' last reports, or a new scan if the request asks for verification.
+ */
+final class FileSetStatusHandler implements ControlHandler {
+  private final FileSets sets;
+
+  FileSetStatusHandler(FileSets sets) {
+    this.sets = sets;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException {
+    String name = request.path("set").asText("");
+    List<FileSetStatus> wanted = new ArrayList<>(sets.status());
+    if (!name.isEmpty()) {
+      wanted.removeIf(status -> !status.set().name().equals(name));
+      if (wanted.isEmpty()) {
+        reply.sendError(
+            ExitCode.REFUSED,
+            "there is no file set named "
+                + name
+                + ". Run ssyncdctl files status to list the file sets");
+        return;
+      }
+    }
+    if (request.path("verify").asBoolean()) {
+      try {
+        for (int i = 0; i < wanted.size(); i++) {
+          String each = wanted.get(i).set().name();
+          wanted.set(
+              i,
+              FileSetOperationWaiter.await(
+                  sets.verify(each),
+                  () -> "all members are verifying the files of " + each,
+                  reply));
+        }
+      } catch (RefusedException e) {
+        reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
+        return;
+      }
+    }
+    boolean equal = wanted.stream().allMatch(FileSetJson::isInSync);
+    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, FileSetJson.status(wanted));
+  }
+}

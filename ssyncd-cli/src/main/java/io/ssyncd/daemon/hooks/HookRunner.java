@@ -1,0 +1,327 @@
+package io.ssyncd.daemon.hooks;
+
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.NodeChange;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.source.program.ProgramRun;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs hooks one at a time, in event order, on a dedicated thread so that a hook never blocks the
+ * node. At most {@value #MAX_QUEUED_RUNS} runs are queued. On overflow the oldest run is dropped
+ * with a warning, because the newest state matters most. Thread-safe.
+ */
+public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCloseable {
+  static final int MAX_QUEUED_RUNS = 64;
+
+  /** How long the status shows a warning after a hook run was dropped. */
+  private static final Duration SKIP_WARNING_DURATION = Duration.ofHours(1);
+
+  /** How long queued hooks may continue to run when the daemon shuts down. */
+  private static final Duration SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(5);
+
+  /** The result label under which dropped hook runs are counted. */
+  private static final String SKIPPED = "skipped";
+
+  private static final Logger log = LoggerFactory.getLogger(HookRunner.class);
+
+  private volatile HookConfig config;
+  private final String node;
+  private final String cluster;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Condition queueChanged = lock.newCondition();
+  private final Deque<QueuedHook> queue = new ArrayDeque<>();
+  private final SortedMap<HookEvent, String> failures = new TreeMap<>();
+  private final SortedMap<CounterKey, Long> counts = new TreeMap<>();
+  private final Thread thread = Threads.newDaemon("ssyncd-hooks", this::runLoop);
+  private long skipped;
+  private @Nullable Long skippedNanos;
+  private boolean closing;
+  private boolean running;
+  private @Nullable NodeChange lastChange;
+
+  private record QueuedHook(HookEvent event, List<String> command, Map<String, String> variables) {}
+
+  /**
+   * Identifies a counter of hook runs.
+   *
+   * @param event the configuration key of the event
+   * @param result {@code ok}, {@code failed}, {@code timeout}, {@code not-started} or {@code
+   *     skipped}
+   */
+  public record CounterKey(String event, String result) implements Comparable<CounterKey> {
+    @Override
+    public int compareTo(CounterKey other) {
+      int events = event.compareTo(other.event);
+      return events != 0 ? events : result.compareTo(other.result);
+    }
+  }
+
+  /**
+   * @param node this member's name
+   * @param cluster the cluster's name
+   */
+  public HookRunner(HookConfig config, String node, String cluster) {
+    this.config = config;
+    this.node = node;
+    this.cluster = cluster;
+  }
+
+  /** Starts the thread that runs the queued hooks. */
+  public HookRunner start() {
+    thread.start();
+    return this;
+  }
+
+  /** Replaces the hook configuration. Runs that are already queued keep their old commands. */
+  public void reconfigure(HookConfig next) {
+    lock.lock();
+    try {
+      config = next;
+      failures.keySet().retainAll(next.commands().keySet());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public void changed(NodeChange change) {
+    HookEvent event = HookEvent.of(change);
+    lock.lock();
+    try {
+      lastChange = change;
+      Map<String, String> variables = buildEnvironment(event, change);
+      submit(event, variables);
+      submit(HookEvent.ANY, variables);
+      queueChanged.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Queues the {@code data-live} hook for a dataset that became writable. Does nothing if this
+   * member is no longer the leader: after the {@code draining} hook, nothing would stop the
+   * applications that {@code data-live} starts.
+   */
+  public void onDatasetLive(String set) {
+    lock.lock();
+    try {
+      if (lastChange != null && isLeader(lastChange)) {
+        Map<String, String> variables = buildEnvironment(HookEvent.DATA_LIVE, lastChange);
+        variables.put("SET", set);
+        submit(HookEvent.DATA_LIVE, variables);
+        queueChanged.signalAll();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Returns whether this member is not the leader, according to the last state change, and no hook
+   * is queued or running.
+   */
+  public boolean isIdleFollower() {
+    lock.lock();
+    try {
+      return (lastChange == null || !isLeader(lastChange)) && queue.isEmpty() && !running;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private static boolean isLeader(NodeChange change) {
+    return change.state() != NodeState.FOLLOWER && change.state() != NodeState.DRAINING;
+  }
+
+  private void submit(HookEvent hook, Map<String, String> variables) {
+    List<String> command = config.commands().get(hook);
+    if (command == null || closing && !thread.isAlive()) {
+      return;
+    }
+    if (queue.size() == MAX_QUEUED_RUNS) {
+      QueuedHook oldest = queue.removeFirst();
+      skipped++;
+      skippedNanos = System.nanoTime();
+      incrementCounter(oldest.event(), SKIPPED);
+      log.warn(
+          "Skipped a run of hook {}, because {} runs are already queued.",
+          oldest.event().configKey(),
+          MAX_QUEUED_RUNS);
+    }
+    queue.addLast(new QueuedHook(hook, command, variables));
+  }
+
+  private Map<String, String> buildEnvironment(HookEvent event, NodeChange change) {
+    Map<String, String> all = new LinkedHashMap<>();
+    all.put("EVENT", event.configKey());
+    all.put("NODE", node);
+    all.put("CLUSTER", cluster);
+    all.put("STATE", change.state().name());
+    all.put("PREVIOUS_STATE", change.previous() == null ? "" : change.previous().name());
+    all.put("SINCE", change.since().toString());
+    all.put("TERM", Long.toString(change.term()));
+    all.put("EPOCH", Long.toString(change.epoch()));
+    all.put("LEADER", change.leader() == null ? "" : change.leader());
+    all.put("QUORUM", Boolean.toString(change.quorum()));
+    return all;
+  }
+
+  // The following methods run on the hook thread.
+
+  private void runLoop() {
+    try {
+      for (QueuedHook next = takeNext(); next != null; next = takeNext()) {
+        recordResult(next, run(next));
+      }
+    } catch (InterruptedException e) {
+      log.info("The daemon is stopping, so the queued hooks will not run.");
+    }
+  }
+
+  private ProgramRun.End run(QueuedHook next) throws InterruptedException {
+    try {
+      return new ProgramRun(next.command(), next.variables(), config.timeout()).run();
+    } catch (RuntimeException e) {
+      // Catch the exception so that the remaining hooks still run.
+      log.error("Hook {} failed because of an internal error.", next.event().configKey(), e);
+      return new ProgramRun.End(
+          ProgramRun.Result.FAILED, "an internal error occurred; see the daemon's log", List.of());
+    }
+  }
+
+  /**
+   * Blocks until a hook run is queued. Returns null when the runner is closing and the queue is
+   * empty.
+   */
+  private @Nullable QueuedHook takeNext() throws InterruptedException {
+    lock.lockInterruptibly();
+    try {
+      while (queue.isEmpty()) {
+        if (closing) {
+          return null;
+        }
+        queueChanged.await();
+      }
+      running = true;
+      return queue.removeFirst();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void recordResult(QueuedHook run, ProgramRun.End end) {
+    String name = run.event().configKey();
+    boolean good = end.result() == ProgramRun.Result.OK;
+    end.output().forEach(line -> log.info("Output of hook {}: {}", name, Redaction.quote(line)));
+    if (good) {
+      log.info("Hook {} completed for event {}.", name, run.variables().get("EVENT"));
+    } else {
+      log.warn("Hook {} ({}) failed: {}", name, run.command().get(0), end.text());
+    }
+    lock.lock();
+    try {
+      running = false;
+      incrementCounter(run.event(), end.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
+      if (good) {
+        failures.remove(run.event());
+      } else if (config.commands().containsKey(run.event())) {
+        failures.put(
+            run.event(), "hooks." + name + " (" + run.command().get(0) + "): " + end.text());
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void incrementCounter(HookEvent event, String result) {
+    counts.merge(new CounterKey(event.configKey(), result), 1L, Long::sum);
+  }
+
+  /** Returns the number of hook runs since the daemon started, by event and result. */
+  public SortedMap<CounterKey, Long> counts() {
+    lock.lock();
+    try {
+      return new TreeMap<>(counts);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    lock.lock();
+    try {
+      List<Warning> all = new ArrayList<>();
+      failures.values().forEach(text -> all.add(WarningCatalogue.HOOK_FAILED.with(text)));
+      Long last = skippedNanos;
+      if (last != null && System.nanoTime() - last < SKIP_WARNING_DURATION.toNanos()) {
+        all.add(
+            WarningCatalogue.HOOK_SKIPPED.with(
+                skipped
+                    + " hook runs were skipped, because the queue already held "
+                    + MAX_QUEUED_RUNS
+                    + " runs. Make the hooks faster, or lower hooks.timeout."));
+      }
+      return all;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> queues() {
+    lock.lock();
+    try {
+      return config.commands().isEmpty()
+          ? List.of()
+          : List.of(new NodeStatus.QueueStatus("hooks", queue.size(), MAX_QUEUED_RUNS, skipped));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Lets queued hooks run for a short grace period, then kills the running hook. Blocks briefly
+   * until the hook thread exits.
+   */
+  @Override
+  public void close() {
+    lock.lock();
+    try {
+      closing = true;
+      queueChanged.signalAll();
+    } finally {
+      lock.unlock();
+    }
+    try {
+      thread.join(SHUTDOWN_GRACE_PERIOD.toMillis());
+      thread.interrupt();
+      thread.join(TimeUnit.SECONDS.toMillis(2));
+    } catch (InterruptedException e) {
+      thread.interrupt();
+      Thread.currentThread().interrupt();
+    }
+  }
+}

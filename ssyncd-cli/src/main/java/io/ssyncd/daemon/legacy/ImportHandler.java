@@ -1,0 +1,180 @@
+package io.ssyncd.daemon.legacy;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.ClusterCall;
+import io.ssyncd.daemon.control.ControlHandler;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.NotPermittedException;
+import io.ssyncd.daemon.settings.HostPort;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.RecordImport;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.source.pair.ImportOptions;
+import io.ssyncd.source.pair.ImportOverException;
+import io.ssyncd.source.pair.ImportReport;
+import io.ssyncd.source.pair.ImportRun;
+import io.ssyncd.source.pair.ImportRun.End;
+import io.ssyncd.source.pair.ImportRun.Until;
+import io.ssyncd.source.pair.MasterAbsentException;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles {@code import}, which copies records from a legacy master and reports progress every
+ * second. Only one import runs at a time. The import stops when the client cancels or disconnects,
+ * and the records imported so far are kept.
+ */
+final class ImportHandler implements ControlHandler {
+  /**
+   * The accepted range of the Linux timer frequency (HZ), which converts xt_recent timestamps from
+   * jiffies.
+   */
+  private static final int MIN_HZ = 24;
+
+  private static final int MAX_HZ = 10_000;
+  private static final Duration MAX_DURATION = Duration.ofDays(30);
+
+  /**
+   * How long a new import waits for the previous import to stop. An import detects a disconnected
+   * client within a second, and then needs one more commit.
+   */
+  private static final Duration PREVIOUS_IMPORT_TIMEOUT = Duration.ofSeconds(3);
+
+  private static final Logger log = LoggerFactory.getLogger(ImportHandler.class);
+
+  private final SyncNode node;
+  private final Supplier<ImportOptions> options;
+  private final Semaphore importPermit = new Semaphore(1);
+  private volatile @Nullable ImportRun running;
+  private volatile @Nullable ImportReport last;
+
+  ImportHandler(SyncNode node, Supplier<ImportOptions> options) {
+    this.node = node;
+    this.options = options;
+  }
+
+  /** Returns the progress of the running import, or empty if no import is running. */
+  Optional<ImportReport> currentReport() {
+    return Optional.ofNullable(running).map(ImportRun::report);
+  }
+
+  /** Returns the progress of the running import, or else the final report of the last import. */
+  Optional<ImportReport> latestReport() {
+    return currentReport().or(() -> Optional.ofNullable(last));
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException,
+          InterruptedException,
+          UnknownFarmException,
+          LogUnavailableException,
+          NotPermittedException {
+    reply.clientCredentials().checkMayAddSessions(node);
+    String text = request.path("master").asText();
+    HostPort master =
+        HostPort.parse(text, 1)
+            .orElseThrow(
+                () ->
+                    new IllegalArgumentException(
+                        "the legacy master's address " + HostPort.EXPECTED));
+    Until until = parseStopCondition(request);
+    ImportOptions how = options.get();
+    int hz = request.path("hz").asInt(how.jiffiesPerSecond());
+    if (hz < MIN_HZ || hz > MAX_HZ) {
+      throw new IllegalArgumentException(
+          "--hz must be between " + MIN_HZ + " and " + MAX_HZ + ", not " + hz);
+    }
+    try (RecordImport into = ClusterCall.await(node.beginImport("import " + text))) {
+      ImportRun run =
+          new ImportRun(
+              InetSocketAddress.createUnresolved(master.host(), master.port()),
+              text,
+              into,
+              how.withJiffiesPerSecond(hz),
+              until);
+      if (!importPermit.tryAcquire(PREVIOUS_IMPORT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+        reply.sendError(
+            ExitCode.TRY_AGAIN,
+            "an import is already running from "
+                + latestReport().map(ImportReport::master).orElse("another legacy master"));
+        return;
+      }
+      running = run;
+      run(run, reply);
+    }
+  }
+
+  private void run(ImportRun run, ControlResponse reply) throws IOException, InterruptedException {
+    try {
+      ImportReport report = runAndReleasePermit(run, reply);
+      log.info("The import from the legacy master {} is complete.", report.master());
+      reply.sendResult(ImportJson.exitCode(report), ImportJson.of(report));
+    } catch (ImportOverException | MasterAbsentException e) {
+      reply.sendError(ExitCode.TRY_AGAIN, String.valueOf(e.getMessage()));
+    } catch (IOException gone) {
+      ImportReport report = run.report();
+      log.info(
+          "The import from the legacy master {} stopped, because ssyncdctl disconnected: {}",
+          report.master(),
+          report);
+      throw gone;
+    }
+  }
+
+  /**
+   * Runs the import and releases the permit before the result is sent, so that the client can start
+   * another import immediately.
+   */
+  private ImportReport runAndReleasePermit(ImportRun run, ControlResponse reply)
+      throws IOException, InterruptedException, ImportOverException, MasterAbsentException {
+    try {
+      return run.run(new ClientProgress(reply));
+    } finally {
+      last = run.report();
+      running = null;
+      importPermit.release();
+    }
+  }
+
+  /**
+   * Sends import progress to the client, and checks whether the client has cancelled the import.
+   */
+  private record ClientProgress(ControlResponse reply) implements ImportRun.Progress {
+    @Override
+    public void at(ImportReport report) throws IOException {
+      reply.sendItem(ImportJson.of(report));
+      reply.flush();
+    }
+
+    @Override
+    public boolean isEnough() throws IOException {
+      return reply.isStopRequested();
+    }
+  }
+
+  private static Until parseStopCondition(ObjectNode request) {
+    if (request.path("follow").asBoolean()) {
+      return new Until(End.NEVER, Duration.ZERO);
+    }
+    if (!request.hasNonNull("forMs")) {
+      return new Until(End.DUMP, Duration.ZERO);
+    }
+    long millis = request.path("forMs").asLong();
+    if (millis < 1 || millis > MAX_DURATION.toMillis()) {
+      throw new IllegalArgumentException(
+          "the duration of an import must be between 1 ms and " + MAX_DURATION.toDays() + " days");
+    }
+    return new Until(End.TIME, Duration.ofMillis(millis));
+  }
+}

@@ -1,0 +1,249 @@
+package io.ssyncd.daemon.legacy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.LegacyListingWriter;
+import io.ssyncd.daemon.control.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Executes a request of the legacy tool through the regular control handlers, and formats the
+ * result exactly as the C++ daemon did, including its typos. The legacy protocol has no error
+ * responses, so a failure produces the legacy error text or is only logged.
+ */
+final class LegacyCommandTranslator {
+  /**
+   * The limit on the total size of all responses being built or sent. A response that exceeds the
+   * limit is truncated. The legacy tool accepts a response of this size.
+   */
+  static final int MAX_BYTES = 64 * 1024 * 1024;
+
+  private static final String TRUNCATION_MARKER = "... cut\n";
+  private static final Logger log = LoggerFactory.getLogger(LegacyCommandTranslator.class);
+
+  private final ControlRequestDispatcher dispatcher;
+  private final int maxBytes;
+  private final AtomicLong totalBufferedBytes = new AtomicLong();
+
+  LegacyCommandTranslator(ControlRequestDispatcher dispatcher) {
+    this(dispatcher, MAX_BYTES);
+  }
+
+  LegacyCommandTranslator(ControlRequestDispatcher dispatcher, int maxBytes) {
+    this.dispatcher = dispatcher;
+    this.maxBytes = maxBytes;
+  }
+
+  /**
+   * A response to the legacy tool. The response counts towards the shared memory limit until it is
+   * closed.
+   */
+  interface LegacyResponse extends AutoCloseable {
+    /**
+     * Returns the bytes to send. There is no terminator, because the legacy protocol ends a
+     * response by closing the connection.
+     */
+    byte[] bytes();
+
+    @Override
+    void close();
+  }
+
+  /** Executes the request. The caller must close the response after sending it. */
+  LegacyResponse execute(LegacyControlRequest request) throws IOException {
+    ResponseBuffer text = new ResponseBuffer();
+    try {
+      write(request, text);
+    } catch (IOException | RuntimeException e) {
+      text.close();
+      throw e;
+    }
+    return text;
+  }
+
+  private void write(LegacyControlRequest request, ResponseBuffer text) throws IOException {
+    String name = request.name();
+    switch (request.command()) {
+      case START_HTTP -> {
+        CapturedReply reply = dispatch(newFeedRequest("start", "http", name), item -> {});
+        text.add(reply.wasKindStopped() ? "starting http sync service\n" : "");
+        text.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
+      }
+      case STOP_HTTP -> {
+        CapturedReply reply = dispatch(newFeedRequest("stop", "http", name), item -> {});
+        text.add(reply.wasKindStopped() ? "http sync service not running\n" : "http farm removed");
+      }
+      case START_RECENT -> {
+        CapturedReply reply = dispatch(newFeedRequest("start", "recent", null), item -> {});
+        text.add(
+            reply.wasKindStopped() || !reply.isSuccess()
+                ? ""
+                : "recent sync service is already running");
+      }
+      case STOP_RECENT -> {
+        CapturedReply reply = dispatch(newFeedRequest("stop", "recent", null), item -> {});
+        text.add(
+            reply.wasKindStopped()
+                ? "recent sync service not running\n"
+                : "stopping recent sync service\n");
+      }
+      case SHOW_HTTP -> dispatch(newFeedRequest("show", "http", null), text.listing::writeSession);
+      case SHOW_RECENT ->
+          dispatch(newFeedRequest("show", "recent", null), text.listing::writeRecentEntry);
+      case COUNT_HTTP -> dispatch(newFeedRequest("count", "http", null), text.listing::writeCount);
+      case COUNT_RECENT ->
+          dispatch(newFeedRequest("count", "recent", null), text.listing::writeCount);
+      case CLEAR_HTTP -> dispatch(newFeedRequest("clear", "http", null), item -> {});
+      case CLEAR_RECENT -> dispatch(newFeedRequest("clear", "recent", null), item -> {});
+      case CLEAR_TABLE ->
+          text.add(runTableCommand(newFeedRequest("clear", "recent", name), "cleared", "clearing"));
+      case WRITE_TABLE -> text.add(runTableCommand(write("recent", name), "written", "writing"));
+      case WRITE_HTTP ->
+          text.add(
+              dispatch(write("http", null), item -> {}).isSuccess()
+                  ? "http session data written correclty"
+                  : "error writing http session data");
+      case WRITE_RECENT ->
+          text.add(
+              "writing data"
+                  + (dispatch(write("recent", null), item -> {}).isSuccess()
+                      ? "recent data written correclty"
+                      : "error writing recent data"));
+      case MODE ->
+          text.add(dispatch(newRequest("mode"), item -> {}).result().path("mode").asText("error"));
+      case SWITCH_MASTER -> dispatch(newRequest("switch").put("to", "master"), item -> {});
+      case SWITCH_BACKUP -> dispatch(newRequest("switch").put("to", "backup"), item -> {});
+      case QUIT -> dispatch(newRequest("quit"), item -> {});
+      case UNKNOWN -> text.add("Command no found\n");
+    }
+  }
+
+  private String runTableCommand(ObjectNode request, String done, String failed)
+      throws IOException {
+    CapturedReply reply = dispatch(request, item -> {});
+    if (reply.isSuccess()) {
+      return "table " + done + " correclty";
+    }
+    boolean unknown =
+        reply.exitCode() == ExitCode.REFUSED && reply.result().path("scopes").isEmpty();
+    return unknown ? "table doesn't exist" : "error " + failed + " table";
+  }
+
+  private static ObjectNode newRequest(String verb) {
+    return JsonNodeFactory.instance.objectNode().put("verb", verb);
+  }
+
+  private static ObjectNode newFeedRequest(String verb, String kind, @Nullable String scope) {
+    ObjectNode request = newRequest(verb).put("kind", kind);
+    return scope == null ? request : request.put("scope", scope);
+  }
+
+  private static ObjectNode write(String kind, @Nullable String scope) {
+    ObjectNode request = newRequest("write");
+    request.putArray("kinds").add(kind);
+    return scope == null ? request : request.put("scope", scope);
+  }
+
+  private CapturedReply dispatch(ObjectNode request, Consumer<JsonNode> items) throws IOException {
+    CapturedReply reply = new CapturedReply(items);
+    dispatcher.dispatch(request, reply);
+    return reply;
+  }
+
+  /** Captures a control handler's reply in memory. */
+  private static final class CapturedReply implements ControlResponse {
+    private final Consumer<JsonNode> items;
+    private int exit = ExitCode.INTERNAL;
+    private JsonNode result = JsonNodeFactory.instance.objectNode();
+
+    CapturedReply(Consumer<JsonNode> items) {
+      this.items = items;
+    }
+
+    boolean isSuccess() {
+      return exit == ExitCode.OK;
+    }
+
+    int exitCode() {
+      return exit;
+    }
+
+    JsonNode result() {
+      return result;
+    }
+
+    /** Returns whether replication of this record kind was entirely stopped before the command. */
+    boolean wasKindStopped() {
+      return result.path("first").asBoolean();
+    }
+
+    @Override
+    public void sendItem(JsonNode item) {
+      items.accept(item);
+    }
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public void sendResult(int code, JsonNode response) {
+      exit = code;
+      result = response;
+    }
+
+    @Override
+    public void sendError(int code, String error) {
+      exit = code;
+      log.warn("A command from the legacy tool failed: {}", error);
+    }
+  }
+
+  /** Accumulates a response as bytes, because session keys need not be valid text. */
+  private final class ResponseBuffer implements LegacyResponse {
+    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+    private final LegacyListingWriter listing = new LegacyListingWriter(this::add);
+    private long reservedBytes;
+    private boolean truncated;
+
+    void add(String text) {
+      add(text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private void add(byte[] bytes) {
+      if (!truncated && totalBufferedBytes.addAndGet(bytes.length) <= maxBytes) {
+        reservedBytes += bytes.length;
+        out.writeBytes(bytes);
+      } else if (!truncated) {
+        totalBufferedBytes.addAndGet(-bytes.length);
+        truncated = true;
+        out.writeBytes(TRUNCATION_MARKER.getBytes(StandardCharsets.UTF_8));
+        log.warn(
+            "Truncated a response to the legacy (C++) ssyncdctl after {} bytes. The daemon buffers"
+                + " at most {} bytes of unsent responses on control.legacy-socket.",
+            reservedBytes,
+            maxBytes);
+      }
+    }
+
+    @Override
+    public byte[] bytes() {
+      return out.toByteArray();
+    }
+
+    @Override
+    public void close() {
+      totalBufferedBytes.addAndGet(-reservedBytes);
+      reservedBytes = 0;
+    }
+  }
+}

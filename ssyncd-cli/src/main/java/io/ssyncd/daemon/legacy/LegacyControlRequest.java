@@ -1,0 +1,115 @@
+package io.ssyncd.daemon.legacy;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.CharBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
+
+/**
+ * A request of the legacy tool. The wire format is {@code ef ab | 07 | len u16 | command u8},
+ * followed for some commands by {@code n u8, name[n]}. The length field is the size of the whole
+ * request.
+ *
+ * @param command the requested operation
+ * @param name the farm or table name; empty if the command takes no name
+ */
+record LegacyControlRequest(Command command, String name) {
+  /** The size of the longest request that the C++ ssyncd accepts. */
+  static final int MAX_BYTES = 1024;
+
+  private static final int HEADER_BYTES = 6;
+  private static final int LENGTH_OFFSET = 3;
+
+  /** What follows the header of a request. */
+  private enum Argument {
+    NONE,
+
+    /** The name of a farm or a table. */
+    NAME
+  }
+
+  /** The legacy tool's commands, with their numbers in the wire protocol. */
+  enum Command {
+    START_HTTP(2, Argument.NAME),
+    STOP_HTTP(3, Argument.NAME),
+    SHOW_HTTP(4, Argument.NONE),
+    CLEAR_HTTP(5, Argument.NONE),
+    WRITE_HTTP(6, Argument.NONE),
+    STOP_RECENT(7, Argument.NONE),
+    START_RECENT(8, Argument.NONE),
+    SHOW_RECENT(9, Argument.NONE),
+    CLEAR_RECENT(10, Argument.NONE),
+    CLEAR_TABLE(11, Argument.NAME),
+    WRITE_TABLE(12, Argument.NAME),
+    WRITE_RECENT(13, Argument.NONE),
+    SWITCH_MASTER(14, Argument.NONE),
+    SWITCH_BACKUP(15, Argument.NONE),
+    COUNT_RECENT(16, Argument.NONE),
+    MODE(17, Argument.NONE),
+    QUIT(18, Argument.NONE),
+    COUNT_HTTP(19, Argument.NONE),
+    /** Stands for any unrecognised command number. */
+    UNKNOWN(0, Argument.NONE);
+
+    private final int number;
+    private final Argument argument;
+
+    Command(int number, Argument argument) {
+      this.number = number;
+      this.argument = argument;
+    }
+
+    static Command of(int number) {
+      for (Command command : values()) {
+        if (command.number == number) {
+          return command;
+        }
+      }
+      return UNKNOWN;
+    }
+  }
+
+  /**
+   * Returns the total request length from the header, 0 if more bytes are needed, or -1 if the
+   * header is invalid.
+   *
+   * @param bytes a buffer whose first {@code count} bytes have been received
+   */
+  static int parseLength(byte[] bytes, int count) {
+    int[] head = {0xef, 0xab, 7};
+    for (int i = 0; i < Math.min(count, head.length); i++) {
+      if ((bytes[i] & 0xff) != head[i]) {
+        return -1;
+      }
+    }
+    if (count < LENGTH_OFFSET + 2) {
+      return 0;
+    }
+    int length = bytes[LENGTH_OFFSET] & 0xff | (bytes[LENGTH_OFFSET + 1] & 0xff) << 8;
+    return length < HEADER_BYTES || length > MAX_BYTES ? -1 : length;
+  }
+
+  /**
+   * Parses a complete request. Returns empty if the name is missing, is not UTF-8 or does not match
+   * the request length.
+   */
+  static Optional<LegacyControlRequest> parse(byte[] bytes, int length) {
+    ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
+    Command command = Command.of(in.get(HEADER_BYTES - 1) & 0xff);
+    in.position(HEADER_BYTES);
+    if (command.argument == Argument.NONE) {
+      return Optional.of(new LegacyControlRequest(command, ""));
+    }
+    if (!in.hasRemaining() || (in.get() & 0xff) != in.remaining() || !in.hasRemaining()) {
+      return Optional.empty();
+    }
+    try {
+      CharBuffer name = StandardCharsets.UTF_8.newDecoder().decode(in);
+      return Optional.of(new LegacyControlRequest(command, name.toString()));
+    } catch (CharacterCodingException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,242 @@
+package io.ssyncd.daemon.legacy;
+
+import io.ssyncd.daemon.control.ControlRequestDispatcher;
+import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves the legacy tool's control socket, with one request and one response per connection. If the
+ * socket path is occupied, creation is retried periodically. Thread-safe.
+ */
+final class LegacyControlSocket implements AutoCloseable {
+  static final int MAX_CONNECTIONS = 16;
+
+  private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(500);
+  private static final Duration ACCEPT_RETRY_DELAY = Duration.ofMillis(100);
+  private static final byte[] MALFORMED = "Command error".getBytes(StandardCharsets.UTF_8);
+  private static final Logger log = LoggerFactory.getLogger(LegacyControlSocket.class);
+
+  private final Path path;
+  private final LegacyCommandTranslator translator;
+  private final Duration idleTimeout;
+
+  /** The time of each connected client's last activity, from {@link System#nanoTime}. */
+  private final Map<SocketChannel, Long> lastActivityNanos = new ConcurrentHashMap<>();
+
+  private final RepeatedFailure acceptFailures = new RepeatedFailure();
+  private final AtomicLong malformed = new AtomicLong();
+  private final AtomicLong refused = new AtomicLong();
+  private final ScheduledExecutorService thread =
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("old-control"));
+  private @Nullable LegacySocketFile file;
+  private volatile String problem = "";
+
+  LegacyControlSocket(Path path, ControlRequestDispatcher dispatcher) {
+    this(path, dispatcher, IDLE_TIMEOUT);
+  }
+
+  LegacyControlSocket(Path path, ControlRequestDispatcher dispatcher, Duration idleTimeout) {
+    this.path = path;
+    this.translator = new LegacyCommandTranslator(dispatcher);
+    this.idleTimeout = idleTimeout;
+  }
+
+  /** Starts a background task that creates the socket as soon as its path is free. */
+  LegacyControlSocket start() {
+    ScheduledFuture<?> unused =
+        thread.scheduleWithFixedDelay(
+            this::checkSocketAndClients, 0, CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    return this;
+  }
+
+  long malformedRequestCount() {
+    return malformed.get();
+  }
+
+  /**
+   * Returns the number of connections that were closed because the connection limit was reached.
+   */
+  long refusedConnectionCount() {
+    return refused.get();
+  }
+
+  List<Warning> warnings() {
+    return problem.isEmpty()
+        ? List.of()
+        : List.of(WarningCatalogue.LEGACY_SOCKET.with("control.legacy-socket: " + problem));
+  }
+
+  private synchronized void checkSocketAndClients() {
+    try {
+      closeIdleClients();
+      LegacySocketFile now = file;
+      if (now != null && !now.isStillAtPath()) {
+        now.close();
+        file = null;
+        log.warn("The legacy control socket {} was deleted. Re-creating it.", path);
+      }
+      if (file == null && !thread.isShutdown()) {
+        LegacySocketFile made = LegacySocketFile.listen(path);
+        file = made;
+        problem = "";
+        Threads.startDaemon("old-control-accept", () -> accept(made));
+        log.info("Listening for the legacy (C++) ssyncdctl on {}.", path);
+      }
+    } catch (IOException e) {
+      String why = ErrorText.of(e);
+      if (!why.equals(problem)) {
+        problem = why;
+        log.warn("Cannot create the legacy control socket, and will retry: {}", why);
+      }
+    } catch (RuntimeException e) {
+      log.error("Checking the legacy control socket failed because of an internal error.", e);
+    }
+  }
+
+  private void closeIdleClients() {
+    lastActivityNanos.forEach(
+        (client, since) -> {
+          if (System.nanoTime() - since > idleTimeout.toNanos()) {
+            log.info(
+                "Closed a connection from the legacy tool that was idle for {} ms.",
+                idleTimeout.toMillis());
+            close(client);
+          }
+        });
+  }
+
+  private void accept(LegacySocketFile from) {
+    while (true) {
+      try {
+        SocketChannel client = from.channel().accept();
+        if (lastActivityNanos.size() >= MAX_CONNECTIONS) {
+          refused.incrementAndGet();
+          close(client);
+          continue;
+        }
+        lastActivityNanos.put(client, System.nanoTime());
+        Threads.startDaemon("old-control-client", () -> serve(client));
+      } catch (ClosedChannelException e) {
+        return;
+      } catch (IOException e) {
+        // When file descriptors are exhausted, accept fails immediately and repeatedly, so limit
+        // the logging and back off.
+        long failures = acceptFailures.toSay(System.nanoTime());
+        if (failures > 0) {
+          log.warn(
+              "Cannot accept a connection from the legacy (C++) ssyncdctl (failure number {}): {}",
+              failures,
+              ErrorText.of(e));
+        }
+        LockSupport.parkNanos(ACCEPT_RETRY_DELAY.toNanos());
+      }
+    }
+  }
+
+  private void serve(SocketChannel client) {
+    try {
+      Optional<LegacyControlRequest> request = readRequest(client);
+      if (request.isEmpty()) {
+        return;
+      }
+      // Suspend the idle timeout while the command runs, because the timeout is meant only for slow
+      // clients.
+      lastActivityNanos.replace(client, System.nanoTime() + TimeUnit.HOURS.toNanos(1));
+      try (LegacyCommandTranslator.LegacyResponse answer = translator.execute(request.get())) {
+        send(client, answer.bytes());
+      }
+    } catch (IOException e) {
+      log.debug("The legacy (C++) ssyncdctl disconnected: {}", ErrorText.of(e));
+    } catch (RuntimeException e) {
+      log.error("A request from the legacy tool failed because of an internal error.", e);
+    } finally {
+      close(client);
+    }
+  }
+
+  private void send(SocketChannel client, byte[] answer) throws IOException {
+    ByteBuffer out = ByteBuffer.wrap(answer);
+    while (out.hasRemaining()) {
+      lastActivityNanos.replace(client, System.nanoTime());
+      client.write(out);
+    }
+  }
+
+  /**
+   * Reads one request. Returns empty if the client sent nothing or a malformed request; a malformed
+   * request has then already received an error response.
+   */
+  private Optional<LegacyControlRequest> readRequest(SocketChannel client) throws IOException {
+    ByteBuffer in = ByteBuffer.allocate(LegacyControlRequest.MAX_BYTES);
+    int length = 0;
+    while (length == 0 || length > in.position()) {
+      if (client.read(in) < 0) {
+        if (in.position() == 0) {
+          return Optional.empty();
+        }
+        length = -1;
+      } else {
+        length = LegacyControlRequest.parseLength(in.array(), in.position());
+      }
+      if (length < 0) {
+        return rejectMalformed(client);
+      }
+    }
+    Optional<LegacyControlRequest> request = LegacyControlRequest.parse(in.array(), length);
+    return request.isPresent() ? request : rejectMalformed(client);
+  }
+
+  private Optional<LegacyControlRequest> rejectMalformed(SocketChannel client) throws IOException {
+    malformed.incrementAndGet();
+    send(client, MALFORMED);
+    return Optional.empty();
+  }
+
+  private void close(SocketChannel client) {
+    lastActivityNanos.remove(client);
+    try {
+      client.close();
+    } catch (IOException e) {
+      log.debug("Cannot close a connection from the legacy tool: {}", ErrorText.of(e));
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    thread.shutdownNow();
+    LegacySocketFile now = file;
+    file = null;
+    try {
+      if (now != null) {
+        now.close();
+      }
+    } catch (IOException e) {
+      log.warn("Cannot remove the legacy control socket {}: {}", path, ErrorText.of(e));
+    }
+    lastActivityNanos.keySet().forEach(this::close);
+  }
+}

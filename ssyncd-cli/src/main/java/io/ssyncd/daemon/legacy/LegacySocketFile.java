@@ -1,0 +1,125 @@
+package io.ssyncd.daemon.legacy;
+
+import io.ssyncd.daemon.control.SocketProbe;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
+
+/**
+ * A listening socket in a world-writable directory, because the legacy tool expects its socket in
+ * {@code /tmp}. The socket is created with mode 0600 in a private directory and then hard-linked to
+ * its path. Linking fails if anything exists at the path, even a symbolic link. Other users can
+ * therefore never connect, and their files are never followed or replaced.
+ *
+ * @param channel the listening channel
+ * @param path the socket's final path
+ * @param inode the socket's inode number, used to detect that the file was replaced
+ */
+record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
+  private static final int FILE_TYPE = 0170000;
+  private static final int SOCKET = 0140000;
+  private static final int STICKY = 01000;
+  private static final int OTHERS_WRITE = 0002;
+  private static final int BACKLOG = 16;
+
+  /**
+   * Creates the socket and starts listening.
+   *
+   * @throws IOException if the path is occupied or its directory is unsafe
+   */
+  static LegacySocketFile listen(Path path) throws IOException {
+    Path directory = path.toAbsolutePath().getParent();
+    if (directory == null) {
+      throw new IOException(path + " is not a valid path for a socket");
+    }
+    requireSafeDirectory(directory);
+    Path own =
+        Files.createTempDirectory(
+            directory,
+            ".ssyncd-",
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    Path made = own.resolve("s");
+    ServerSocketChannel channel = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+    try {
+      channel.bind(UnixDomainSocketAddress.of(made), BACKLOG);
+      Files.setPosixFilePermissions(made, PosixFilePermissions.fromString("rw-------"));
+      removeStale(path, attribute(made, "unix:uid"));
+      Files.createLink(path, made);
+      return new LegacySocketFile(channel, path, attribute(made, "unix:ino"));
+    } catch (FileAlreadyExistsException e) {
+      channel.close();
+      throw new IOException(
+          path + " already exists and does not belong to this daemon, so it was not replaced", e);
+    } catch (IOException | RuntimeException e) {
+      channel.close();
+      throw e;
+    } finally {
+      Files.deleteIfExists(made);
+      Files.deleteIfExists(own);
+    }
+  }
+
+  /**
+   * Rejects a world-writable directory without the sticky bit, because any user could replace the
+   * socket in such a directory.
+   */
+  private static void requireSafeDirectory(Path directory) throws IOException {
+    int mode = (int) Files.getAttribute(directory, "unix:mode");
+    if ((mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0) {
+      throw new IOException(
+          "every user can replace files in "
+              + directory
+              + ", because that directory has no sticky bit");
+    }
+  }
+
+  /**
+   * Deletes a stale socket that belongs to the given user.
+   *
+   * @throws IOException if the path is in use or holds any other file
+   */
+  private static void removeStale(Path path, Object user) throws IOException {
+    if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    int mode = (int) attribute(path, "unix:mode");
+    if ((mode & FILE_TYPE) != SOCKET || !user.equals(attribute(path, "unix:uid"))) {
+      throw new IOException(
+          path + " is not a socket owned by this daemon's user, so it was not replaced");
+    }
+    if (SocketProbe.hasListener(path)) {
+      throw new IOException(path + " is in use by another running daemon, possibly the C++ ssyncd");
+    }
+    Files.delete(path);
+  }
+
+  private static Object attribute(Path file, String name) throws IOException {
+    Map<String, Object> all = Files.readAttributes(file, name, LinkOption.NOFOLLOW_LINKS);
+    return all.values().iterator().next();
+  }
+
+  /** Returns whether the path still refers to this socket's inode. */
+  boolean isStillAtPath() {
+    try {
+      return Files.exists(path, LinkOption.NOFOLLOW_LINKS)
+          && inode.equals(attribute(path, "unix:ino"));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Closes the channel, and deletes the file unless the file has been replaced. */
+  void close() throws IOException {
+    channel.close();
+    if (isStillAtPath()) {
+      Files.deleteIfExists(path);
+    }
+  }
+}

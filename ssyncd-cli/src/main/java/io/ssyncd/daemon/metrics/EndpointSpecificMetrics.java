@@ -1,0 +1,40 @@
+package io.ssyncd.daemon.metrics;
+
+import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.NodeStatus;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * Exports the metrics that are specific to Pound, xt_recent or nftables endpoints. Each metric name
+ * gets the prefix {@code ssyncd_}.
+ */
+final class EndpointSpecificMetrics {
+  private EndpointSpecificMetrics() {}
+
+  /** Adds the endpoint-specific metrics to the scrape, sorted by name. */
+  static void add(List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
+    SortedMap<String, Figure> byName = new TreeMap<>();
+    feeds.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
+    byName.values().forEach(metric -> add(metric, feeds, all));
+  }
+
+  private static void add(Figure metric, List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
+    String name = "ssyncd_" + metric.name();
+    Stream<Point> points =
+        feeds.stream()
+            .flatMap(
+                feed ->
+                    feed.figures().stream()
+                        .filter(each -> each.name().equals(metric.name()))
+                        .map(each -> new Point(each.value(), feed.feed())));
+    if (metric.counter()) {
+      all.counter(name, metric.help(), points);
+    } else {
+      all.gauge(name, metric.help(), points);
+    }
+  }
+}

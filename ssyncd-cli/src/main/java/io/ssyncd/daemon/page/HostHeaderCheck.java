@@ -1,0 +1,35 @@
+package io.ssyncd.daemon.page;
+
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Protects the status page against DNS rebinding by checking the HTTP {@code Host} header. Accepts
+ * only values that an attacker cannot register: IP addresses, names without a dot, and the
+ * configured host name.
+ */
+final class HostHeaderCheck {
+  private static final Pattern IP_OR_DOTLESS_NAME =
+      Pattern.compile("\\[[0-9a-fA-F:.]+(%[^]]*)?]|[0-9.]+|[A-Za-z0-9_-]+");
+
+  private final String configured;
+
+  /**
+   * @param configured the host part of the setting {@code metrics.listen}
+   */
+  HostHeaderCheck(String configured) {
+    this.configured = configured;
+  }
+
+  /**
+   * Returns whether the value of the HTTP {@code Host} header is acceptable. A missing header is
+   * rejected.
+   */
+  boolean isAllowed(@Nullable String header) {
+    if (header == null) {
+      return false;
+    }
+    String host = header.strip().replaceFirst(":[0-9]*$", "");
+    return host.equalsIgnoreCase(configured) || IP_OR_DOTLESS_NAME.matcher(host).matches();
+  }
+}

@@ -1,0 +1,226 @@
+package io.ssyncd.daemon.pair;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.Strangers;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Implements {@code -d}: starts the daemon as a detached process without a terminal. The parent
+ * waits until the daemon responds on the control socket, and reports failure through its exit code
+ * and standard error.
+ *
+ * <p>The daemon's log rotates over four files of 8 MiB. Output from before logging starts goes to a
+ * file with the suffix {@code .start}.
+ */
+public final class BackgroundLauncher {
+  /** The environment variable that passes the launching process's pid to the daemon. */
+  private static final String STARTED_BY = "SSYNCD_STARTED_BY";
+
+  private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration LEADERSHIP_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(15);
+  private static final int MAX_STARTUP_OUTPUT_BYTES = 64 * 1024;
+
+  private final Path socket;
+  private final Path logFile;
+  private final boolean master;
+  private final PrintStream err;
+
+  /**
+   * @param socket the daemon's control socket
+   * @param logFile the daemon's log file
+   * @param master whether to wait until the daemon is the leader
+   * @param err receives messages for the operator
+   */
+  public BackgroundLauncher(Path socket, Path logFile, boolean master, PrintStream err) {
+    this.socket = socket;
+    this.logFile = logFile;
+    this.master = master;
+    this.err = err;
+  }
+
+  /** Returns whether the current process is the background daemon launched by {@link #start}. */
+  public static boolean isDaemon() {
+    String by = System.getenv(STARTED_BY);
+    return by != null
+        && ProcessHandle.current()
+            .parent()
+            .map(parent -> Long.toString(parent.pid()).equals(by))
+            .orElse(false);
+  }
+
+  /**
+   * Starts the daemon and waits until the daemon responds.
+   *
+   * @param args the command-line arguments of this process
+   * @return the exit code, which is 0 if the daemon responded
+   */
+  public int start(String... args) throws InterruptedException {
+    Path startupOutput = logFile.resolveSibling(logFile.getFileName() + ".start");
+    boolean alreadyExisted =
+        Files.exists(
+            startupOutput); // An existing startup output file may belong to a daemon that is still
+                            // running.
+    Process daemon;
+    try {
+      if (logFile.toAbsolutePath().getParent() != null) {
+        Files.createDirectories(logFile.toAbsolutePath().getParent());
+      }
+      createOrCheckLogFile(logFile);
+      createOrCheckLogFile(startupOutput);
+      daemon = launch(startupOutput, args);
+    } catch (IOException e) {
+      err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.of(e));
+      return ExitCode.CANNOT_CREATE;
+    }
+    long until = System.nanoTime() + STARTUP_TIMEOUT.toNanos();
+    while (System.nanoTime() - until < 0) {
+      if (daemon.waitFor(POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
+        printAndDeleteStartupOutput(startupOutput, alreadyExisted);
+        int exit = daemon.exitValue();
+        err.println("ssyncd: the daemon exited with code " + exit + "; see " + logFile);
+        return exit == ExitCode.OK ? ExitCode.TRY_AGAIN : exit;
+      }
+      Optional<JsonNode> answer = LocalControlQuery.send(socket, "ping");
+      if (answer.isPresent() && answer.get().path("pid").asLong() == daemon.pid()) {
+        return finishStartup(daemon, answer.get(), startupOutput);
+      }
+    }
+    err.println(
+        "ssyncd: stopping the daemon, because it did not respond on "
+            + socket
+            + " within "
+            + STARTUP_TIMEOUT.toSeconds()
+            + " s; see "
+            + logFile);
+    daemon.destroy();
+    if (!daemon.waitFor(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+      daemon.destroyForcibly();
+    }
+    printAndDeleteStartupOutput(startupOutput, alreadyExisted);
+    return ExitCode.TRY_AGAIN;
+  }
+
+  /**
+   * Creates the file if it is missing. An existing file is reused, unless it is a link that another
+   * user could have planted.
+   */
+  static void createOrCheckLogFile(Path file) throws IOException {
+    try {
+      Files.createFile(file);
+    } catch (FileAlreadyExistsException e) {
+      Optional<String> foreign = Strangers.link(file);
+      if (foreign.isPresent()) {
+        throw new IOException(file + " is " + foreign.get() + "; remove it", e);
+      }
+    }
+  }
+
+  private int finishStartup(Process daemon, JsonNode answer, Path startupOutput)
+      throws InterruptedException {
+    if (answer.hasNonNull("waiting")) {
+      err.println(
+          "ssyncd: the daemon is running, but is not in the cluster yet. "
+              + answer.path("waiting").asText());
+    }
+    long until = System.nanoTime() + LEADERSHIP_TIMEOUT.toNanos();
+    while (master && daemon.isAlive() && !isLeader()) {
+      if (System.nanoTime() - until >= 0) {
+        err.println("ssyncd: the daemon is running, but is not the leader yet; see " + logFile);
+        break;
+      }
+      Thread.sleep(POLL_INTERVAL.toMillis());
+    }
+    boolean unused = printStartupOutput(startupOutput);
+    return ExitCode.OK;
+  }
+
+  private boolean isLeader() {
+    return LocalControlQuery.send(socket, "mode")
+        .filter(mode -> mode.path("mode").asText().equals("master"))
+        .isPresent();
+  }
+
+  private Process launch(Path startupOutput, String... args) throws IOException {
+    List<String> command = new ArrayList<>(List.of("setsid", findLauncherScript().toString()));
+    command.addAll(List.of(args));
+    return new ProcessLauncher(command)
+        .withoutInput()
+        .outputTo(startupOutput)
+        .mergeErrorsIntoOutput()
+        .variable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))
+        .variable("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString())
+        .editEnvironment(
+            environment ->
+                environment.merge(
+                    "SSYNCD_JAVA_OPTS",
+                    "-Dlogback.configurationFile=logback-daemon.xml",
+                    (theirs, ours) -> ours + " " + theirs))
+        .start()
+        .process();
+  }
+
+  /** Returns the path of the script {@code bin/ssyncd}, located relative to this class's jar. */
+  private static Path findLauncherScript() throws IOException {
+    try {
+      Path jar =
+          Path.of(
+              BackgroundLauncher.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+      Path found = jar.resolveSibling("../bin/ssyncd").normalize();
+      if (Files.isExecutable(found)) {
+        return found;
+      }
+      throw new IOException("the launcher " + found + " is missing or not executable");
+    } catch (URISyntaxException e) {
+      throw new IOException(e);
+    }
+  }
+
+  /**
+   * Prints the startup output of a daemon that has exited, and deletes the file if all output was
+   * printed.
+   *
+   * @param alreadyExisted whether the file already existed; such a file may belong to another
+   *     daemon and is kept
+   */
+  void printAndDeleteStartupOutput(Path startupOutput, boolean alreadyExisted) {
+    if (printStartupOutput(startupOutput) && !alreadyExisted) {
+      try {
+        Files.deleteIfExists(startupOutput);
+      } catch (IOException e) {
+        err.println("ssyncd: cannot remove " + startupOutput + ": " + ErrorText.of(e));
+      }
+    }
+  }
+
+  /**
+   * Prints the daemon's startup output up to a size limit, and returns whether all output was
+   * printed.
+   */
+  private boolean printStartupOutput(Path startupOutput) {
+    try {
+      byte[] bytes = Files.readAllBytes(startupOutput);
+      int length = Math.min(bytes.length, MAX_STARTUP_OUTPUT_BYTES);
+      err.print(new String(bytes, 0, length, StandardCharsets.UTF_8));
+      return length == bytes.length;
+    } catch (IOException e) {
+      err.println("ssyncd: cannot read the daemon's startup messages: " + ErrorText.of(e));
+      return false;
+    }
+  }
+}

@@ -1,0 +1,156 @@
+package io.ssyncd.daemon.pair;
+
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.Introduce;
+import io.ssyncd.log.atomix.Introduced;
+import io.ssyncd.log.atomix.Introduction;
+import io.ssyncd.node.Identity;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Implements {@code ssyncd -B -a IP}. A backup without data sends join requests until the master
+ * accepts one. A backup with data starts even if the master is unreachable. If the master now leads
+ * a different cluster, startup fails with instructions for rejoining.
+ */
+final class PairBackupStartup {
+  private static final Logger log = LoggerFactory.getLogger(PairBackupStartup.class);
+
+  private final PairMemberConfig node;
+  private final MemberAddress master;
+  private volatile String lastJoinFailure = "no response has arrived yet";
+
+  PairBackupStartup(PairMemberConfig node, MemberAddress master) {
+    this.node = node;
+    this.master = master;
+  }
+
+  /**
+   * Returns the settings for a backup that already has data, or empty if the backup must first join
+   * the cluster.
+   */
+  Optional<Settings> resumeWithExistingData() throws PairStartupException {
+    if (node.identity().isEmpty()) {
+      node.savedOptions()
+          .write(
+              node.options()
+                  .dataDir()); // Saving the options now marks the data directory as pair mode while
+      // the backup waits to
+      // join.
+      return Optional.empty();
+    }
+    Identity identity = node.identity().get();
+    SortedMap<String, MemberAddress> members = new TreeMap<>(node.savedOptions().members());
+    try {
+      Introduced answer = sendJoinRequest(Optional.of(identity.cluster()), identity.member());
+      if (answer.code() == Introduced.Code.OTHER_CLUSTER) {
+        throw new PairStartupException(
+            ExitCode.CONFIGURATION, rejoinInstructions(identity, answer));
+      }
+      if (answer.code() == Introduced.Code.MEMBER) {
+        members = answer.members();
+      } else {
+        log.warn(
+            "The master at {} did not confirm that this backup is a member of its cluster: {}",
+            master.text(),
+            TerminalEscaper.escape(answer.text()));
+      }
+    } catch (IOException e) {
+      log.warn(
+          "The master is unreachable, so this backup starts with its saved member list: {}",
+          TerminalEscaper.escape(String.valueOf(e.getMessage())));
+    }
+    node.savedOptions().withMembers(members).write(node.options().dataDir());
+    return Optional.of(node.backupSettings(identity.cluster(), identity.member(), members));
+  }
+
+  private String rejoinInstructions(Identity identity, Introduced answer) {
+    String dir = node.options().dataDir().toString();
+    return "This backup cannot rejoin. Its data in "
+        + dir
+        + " belongs to cluster "
+        + identity.cluster()
+        + ", but the master at "
+        + master.text()
+        + " continued without this backup and now leads cluster "
+        + TerminalEscaper.escape(answer.cluster())
+        + ". Sessions that only this backup has cannot be merged. To rejoin with empty data, run mv"
+        + " "
+        + dir
+        + " "
+        + dir
+        + "."
+        + identity.cluster()
+        + " and then ssyncd -d -B -a "
+        + master.host()
+        + " -p "
+        + master.port()
+        + savedOptionsAsFlags();
+  }
+
+  /**
+   * Returns the saved options as command-line flags. The operator must repeat them after moving the
+   * data directory away.
+   */
+  private String savedOptionsAsFlags() {
+    SavedPairOptions memory = node.savedOptions();
+    boolean usual = node.options().dataDir().equals(PairOptions.DEFAULT_DATA_DIR);
+    return memory.bind().map(address -> " --bind " + address).orElse("")
+        + memory.keyFile().map(file -> " --key-file " + file).orElse("")
+        + (memory.insecure() ? " --insecure" : "")
+        + memory.poundConfig().map(pattern -> " --pound-config " + pattern).orElse("")
+        + memory.poundSockets().map(at -> " --pound-sockets " + at).orElse("")
+        + (usual ? "" : " --data-dir " + node.options().dataDir());
+  }
+
+  /**
+   * Sends one join request to the master.
+   *
+   * @return empty if the backup has not been accepted; {@link #lastJoinFailure} gives the reason
+   */
+  Optional<Settings> tryJoin() throws PairStartupException {
+    try {
+      Introduced answer = sendJoinRequest(Optional.empty(), HostNetwork.defaultMemberName());
+      if (answer.code() == Introduced.Code.MEMBER) {
+        node.savedOptions().withMembers(answer.members()).write(node.options().dataDir());
+        return Optional.of(node.backupSettings(answer.cluster(), answer.name(), answer.members()));
+      }
+      recordJoinFailure(answer.text());
+    } catch (IOException e) {
+      recordJoinFailure(String.valueOf(e.getMessage()));
+    }
+    return Optional.empty();
+  }
+
+  private Introduced sendJoinRequest(Optional<String> cluster, String name) throws IOException {
+    return Introduce.ask(
+        new Introduction(cluster, name, node.ownAddress()),
+        new InetSocketAddress(master.host(), master.port()),
+        node.key());
+  }
+
+  /**
+   * Logs the reason if it has changed. The text is escaped, because the process at the master's
+   * address is untrusted.
+   */
+  private void recordJoinFailure(String reason) {
+    String word = TerminalEscaper.escape(reason);
+    if (!word.equals(lastJoinFailure)) {
+      lastJoinFailure = word;
+      log.warn("Waiting for the master at {}: {}", master.text(), word);
+    }
+  }
+
+  /** Returns a message that explains why the backup is still waiting for the master. */
+  String waitReason() {
+    return "Waiting for the master at " + master.text() + ": " + lastJoinFailure;
+  }
+}

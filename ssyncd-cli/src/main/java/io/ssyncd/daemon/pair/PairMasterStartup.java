@@ -1,0 +1,31 @@
+package io.ssyncd.daemon.pair;
+
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.node.Identity;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.TreeMap;
+
+/**
+ * Implements {@code ssyncd -M}, which starts a single-member cluster. Existing pair data is kept,
+ * but the cluster gets a new name so that former members are rejected.
+ */
+final class PairMasterStartup {
+  private static final int ID_BYTES = 6;
+
+  private PairMasterStartup() {}
+
+  static Settings settings(PairMemberConfig node) throws PairStartupException {
+    String cluster = randomClusterName();
+    String name = node.identity().map(Identity::member).orElseGet(HostNetwork::defaultMemberName);
+    Settings settings = node.masterSettings(cluster, name);
+    node.savedOptions().withMembers(new TreeMap<>()).write(node.options().dataDir());
+    return settings;
+  }
+
+  private static String randomClusterName() {
+    byte[] id = new byte[ID_BYTES];
+    new SecureRandom().nextBytes(id);
+    return "pair-" + HexFormat.of().formatHex(id);
+  }
+}

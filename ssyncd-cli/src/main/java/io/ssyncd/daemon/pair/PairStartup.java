@@ -1,0 +1,121 @@
+package io.ssyncd.daemon.pair;
+
+import io.ssyncd.daemon.control.ControlSocket;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.NotInClusterHandler;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Converts the pair mode options into daemon settings. A backup may first have to wait for its
+ * master.
+ */
+public final class PairStartup {
+  private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
+
+  /** A previous daemon that still responds after this time is assumed not to be shutting down. */
+  private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
+
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
+  private static final Duration JOIN_RETRY_INTERVAL = Duration.ofMillis(500);
+
+  private PairStartup() {}
+
+  /**
+   * Determines this member's settings. A backup without data blocks until the master accepts its
+   * join request, and serves the control socket meanwhile.
+   *
+   * @param onControlSocketReady called once a waiting backup serves its control socket
+   * @return empty if a quit command arrived during the wait
+   * @throws PairStartupException if the operator must fix something first
+   */
+  public static Optional<Settings> resolveSettings(
+      PairOptions options, Runnable onControlSocketReady)
+      throws PairStartupException, InterruptedException {
+    awaitPreviousDaemonExit(options);
+    PairMemberConfig node = PairMemberConfig.of(options);
+    if (node.master().isEmpty()) {
+      return Optional.of(PairMasterStartup.settings(node));
+    }
+    PairBackupStartup start = new PairBackupStartup(node, node.master().get());
+    Optional<Settings> known = start.resumeWithExistingData();
+    return known.isPresent() ? known : awaitJoin(options, start, onControlSocketReady);
+  }
+
+  /**
+   * Waits for the previous daemon to release the data directory. Scripts start a new daemon right
+   * after the quit command, while the previous daemon may still be shutting down.
+   */
+  private static void awaitPreviousDaemonExit(PairOptions options)
+      throws PairStartupException, InterruptedException {
+    Path lock = options.dataDir().resolve("lock");
+    long began = System.nanoTime();
+    while (isLocked(lock)) {
+      long waited = System.nanoTime() - began;
+      boolean stays =
+          waited >= PING_PREVIOUS_DAEMON_AFTER.toNanos()
+              && LocalControlQuery.send(options.socket(), "ping").isPresent();
+      if (stays || waited >= PREVIOUS_DAEMON_TIMEOUT.toNanos()) {
+        throw new PairStartupException(
+            ExitCode.TRY_AGAIN,
+            "The data directory "
+                + options.dataDir()
+                + " is in use by another daemon. Stop that daemon with ssyncdctl quit.");
+      }
+      Thread.sleep(POLL_INTERVAL.toMillis());
+    }
+  }
+
+  private static boolean isLocked(Path lock) {
+    if (!Files.exists(lock)) {
+      return false;
+    }
+    try (FileChannel channel = FileChannel.open(lock, StandardOpenOption.WRITE)) {
+      FileLock free = channel.tryLock();
+      return free == null;
+    } catch (IOException e) {
+      return false; // Ignore the error here, because opening the data directory will report it
+      // later.
+    }
+  }
+
+  private static Optional<Settings> awaitJoin(
+      PairOptions options, PairBackupStartup start, Runnable onControlSocketReady)
+      throws PairStartupException, InterruptedException {
+    CountDownLatch quit = new CountDownLatch(1);
+    try (ControlSocket control =
+        new ControlSocket(
+            options.socket(),
+            PosixFilePermissions.fromString("rw-rw----"),
+            Optional.empty(),
+            new NotInClusterHandler(
+                HostNetwork.defaultMemberName(),
+                null,
+                WarningCatalogue.NOT_A_MEMBER.code(),
+                start::waitReason,
+                quit::countDown))) {
+      control.start();
+      onControlSocketReady.run();
+      do {
+        Optional<Settings> settings = start.tryJoin();
+        if (settings.isPresent()) {
+          return settings;
+        }
+      } while (!quit.await(JOIN_RETRY_INTERVAL.toMillis(), TimeUnit.MILLISECONDS));
+      return Optional.empty();
+    } catch (IOException e) {
+      throw new PairStartupException(ExitCode.CONFIGURATION, String.valueOf(e.getMessage()), e);
+    }
+  }
+}

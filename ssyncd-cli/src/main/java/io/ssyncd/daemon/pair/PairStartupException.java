@@ -1,0 +1,29 @@
+package io.ssyncd.daemon.pair;
+
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.log.io.DiskErrors;
+
+/** Thrown when a member cannot start in pair mode. The message tells the operator what to fix. */
+public final class PairStartupException extends Exception {
+  private static final long serialVersionUID = 1L;
+
+  private final int exitCode;
+
+  PairStartupException(int exitCode, String message) {
+    super(message);
+    this.exitCode = exitCode;
+  }
+
+  /**
+   * If the cause is a disk error, the exit code becomes {@link ExitCode#TRY_AGAIN}, because a later
+   * start can succeed.
+   */
+  PairStartupException(int exitCode, String message, Throwable cause) {
+    super(message, cause);
+    this.exitCode = DiskErrors.isCauseOf(cause) ? ExitCode.TRY_AGAIN : exitCode;
+  }
+
+  public int exitCode() {
+    return exitCode;
+  }
+}

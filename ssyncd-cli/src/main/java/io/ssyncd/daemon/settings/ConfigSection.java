@@ -1,0 +1,407 @@
+package io.ssyncd.daemon.settings;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigList;
+import com.typesafe.config.ConfigObject;
+import com.typesafe.config.ConfigOrigin;
+import com.typesafe.config.ConfigUtil;
+import com.typesafe.config.ConfigValue;
+import com.typesafe.config.ConfigValueType;
+import io.ssyncd.cli.SpellingSuggester;
+import io.ssyncd.source.KindSettings;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One section of the configuration file, read key by key. The section tracks the keys that were
+ * read, so that {@link #reportUnknownKeys()} can report unknown keys. Errors are collected rather
+ * than thrown, so that one run shows all errors.
+ */
+final class ConfigSection implements KindSettings {
+  private final String path;
+  private final @Nullable ConfigObject object;
+
+  /**
+   * The section before substitutions, used for line numbers in errors. After substitution, a value
+   * has the line number of the key that it refers to.
+   */
+  private final @Nullable ConfigObject unresolved;
+
+  private final ConfigOrigin origin;
+  private final List<String> problems;
+  private final ConfigKeyRecorder keyRecorder;
+
+  /** The effective value of each key that was read, including defaults. */
+  private final SortedMap<String, String> values;
+
+  private final Set<String> known = new LinkedHashSet<>();
+
+  /**
+   * Caches the subsections, so that several readers of one subsection share its set of known keys.
+   */
+  private final Map<String, ConfigSection> sections = new LinkedHashMap<>();
+
+  private ConfigSection(
+      String path,
+      @Nullable ConfigObject object,
+      @Nullable ConfigObject unresolved,
+      ConfigOrigin origin,
+      List<String> problems,
+      ConfigKeyRecorder keyRecorder,
+      SortedMap<String, String> values) {
+    this.keyRecorder = keyRecorder;
+    this.values = values;
+    this.path = path;
+    this.object = object;
+    this.unresolved = unresolved;
+    this.origin = origin;
+    this.problems = problems;
+  }
+
+  /**
+   * Returns the section that represents the whole file.
+   *
+   * @param object the configuration after substitutions
+   * @param unresolved the configuration before substitutions
+   * @param keyRecorder records the keys that are read
+   * @param values receives the effective value of each key
+   */
+  static ConfigSection root(
+      ConfigObject object,
+      ConfigObject unresolved,
+      List<String> problems,
+      ConfigKeyRecorder keyRecorder,
+      SortedMap<String, String> values) {
+    return new ConfigSection(
+        "", object, unresolved, object.origin(), problems, keyRecorder, values);
+  }
+
+  /** Returns whether the configuration file contains this section. */
+  @Override
+  public boolean present() {
+    return object != null;
+  }
+
+  @Override
+  public boolean has(String key) {
+    return value(key) != null;
+  }
+
+  /**
+   * Returns the section's keys in file order. Used for sections whose keys are operator-chosen
+   * names, such as members.
+   */
+  @Override
+  public List<String> names() {
+    List<String> names = new ArrayList<>();
+    if (object != null) {
+      names.addAll(object.keySet());
+      names.sort(
+          Comparator.<String>comparingInt(name -> originOf(name).lineNumber())
+              .thenComparing(Comparator.naturalOrder()));
+      known.addAll(names);
+      names.forEach(name -> values.put(pathOf(name), ""));
+    }
+    return names;
+  }
+
+  @Override
+  public ConfigSection section(String key) {
+    return sections.computeIfAbsent(key, this::openSubsection);
+  }
+
+  private ConfigSection openSubsection(String key) {
+    ConfigValue value = value(key);
+    keyRecorder.recordSection(pathOf(key));
+    if (value == null) {
+      return new ConfigSection(pathOf(key), null, null, origin, problems, keyRecorder, values);
+    }
+    if (value instanceof ConfigObject found) {
+      ConfigObject before = unresolvedValue(key) instanceof ConfigObject same ? same : null;
+      return new ConfigSection(
+          pathOf(key), found, before, found.origin(), problems, keyRecorder, values);
+    }
+    addProblem(value.origin(), key, "must be a section: " + key + " { ... }");
+    return new ConfigSection(
+        pathOf(key), null, null, value.origin(), problems, keyRecorder, values);
+  }
+
+  @Override
+  public String string(String key, String fallback) {
+    keyRecorder.recordRead(pathOf(key), "text", fallback);
+    return readAndRecord(key, fallback, () -> wrapValue(key).getString("v"));
+  }
+
+  @Override
+  public Optional<String> string(String key) {
+    return has(key) ? Optional.of(string(key, "")) : Optional.empty();
+  }
+
+  /**
+   * Returns a mandatory string. If the value is missing or empty, records an error and returns an
+   * empty string.
+   */
+  @Override
+  public String required(String key) {
+    keyRecorder.recordRequired(pathOf(key));
+    if (!has(key)) {
+      addProblem(origin, key, "is missing");
+      return "";
+    }
+    return checkNotEmpty(key, readAndRecord(key, "", () -> wrapValue(key).getString("v")));
+  }
+
+  /**
+   * Returns the text, and records an error if the key is set to an empty string, as can happen with
+   * an unset variable.
+   */
+  private String checkNotEmpty(String key, String text) {
+    if (text.isEmpty() && has(key)) {
+      addProblem(originOf(key), key, "is empty");
+    }
+    return text;
+  }
+
+  @Override
+  public boolean bool(String key, boolean fallback) {
+    keyRecorder.recordRead(pathOf(key), "true or false", Boolean.toString(fallback));
+    return readAndRecord(key, fallback, () -> wrapValue(key).getBoolean("v"));
+  }
+
+  @Override
+  public int integer(String key, int fallback, int min, int max) {
+    keyRecorder.recordRead(
+        pathOf(key), "number, " + min + " to " + max, Integer.toString(fallback));
+    int number = readAndRecord(key, fallback, () -> wrapValue(key).getInt("v"));
+    return checkRange(key, number, fallback, number >= min && number <= max, min + " and " + max);
+  }
+
+  /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
+  long bytes(String key, long fallback, long min, long max) {
+    keyRecorder.recordRead(
+        pathOf(key),
+        "size, " + SettingsReference.formatValue(min) + " to " + SettingsReference.formatValue(max),
+        SettingsReference.formatValue(fallback));
+    long size = readAndRecord(key, fallback, () -> wrapValue(key).getBytes("v"));
+    return checkRange(
+        key,
+        size,
+        fallback,
+        size >= min && size <= max,
+        SettingsReference.formatValue(min) + " and " + SettingsReference.formatValue(max));
+  }
+
+  @Override
+  public Duration duration(String key, Duration fallback, Duration min, Duration max) {
+    keyRecorder.recordRead(
+        pathOf(key),
+        "duration, "
+            + SettingsReference.formatValue(min)
+            + " to "
+            + SettingsReference.formatValue(max),
+        SettingsReference.formatValue(fallback));
+    Duration time = readAndRecord(key, fallback, () -> wrapValue(key).getDuration("v"));
+    boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
+    return checkRange(
+        key,
+        time,
+        fallback,
+        fits,
+        SettingsReference.formatValue(min) + " and " + SettingsReference.formatValue(max));
+  }
+
+  @Override
+  public Path path(String key, String fallback) {
+    String text = checkNotEmpty(key, string(key, fallback));
+    keyRecorder.recordRead(pathOf(key), "path", fallback);
+    try {
+      return Path.of(text);
+    } catch (InvalidPathException e) {
+      addProblem(originOf(key), key, "is not a valid path: " + e.getReason());
+      return Path.of(fallback);
+    }
+  }
+
+  @Override
+  public List<String> strings(String key, List<String> fallback) {
+    keyRecorder.recordRead(pathOf(key), "list", String.join(", ", fallback));
+    return readAndRecord(key, fallback, () -> wrapValue(key).getStringList("v"));
+  }
+
+  /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
+  boolean isEmptyList(String key) {
+    return value(key) instanceof ConfigList list && list.isEmpty();
+  }
+
+  /**
+   * Reads a list of strings, treating a single string as a list of one. Returns an empty list if
+   * the key is missing.
+   */
+  List<String> stringOrList(String key) {
+    ConfigValue value = value(key);
+    boolean one = value != null && value.valueType() != ConfigValueType.LIST;
+    return one ? List.of(string(key, "")) : strings(key, List.of());
+  }
+
+  @Override
+  public <E extends Enum<E>> E word(String key, E fallback, Class<E> type) {
+    String text = string(key, fallback.name());
+    keyRecorder.recordRead(
+        pathOf(key),
+        SettingsReference.describeEnumValues(type.getEnumConstants()),
+        fallback.name().toLowerCase(Locale.ROOT));
+    for (E constant : type.getEnumConstants()) {
+      if (constant.name().equalsIgnoreCase(text)) {
+        values.put(pathOf(key), constant.name().toLowerCase(Locale.ROOT));
+        return constant;
+      }
+    }
+    List<String> words = new ArrayList<>();
+    for (E constant : type.getEnumConstants()) {
+      words.add(constant.name().toLowerCase(Locale.ROOT));
+    }
+    addProblem(originOf(key), key, "must be one of " + words + ", not \"" + text + "\"");
+    return fallback;
+  }
+
+  /** Returns the key's full path without the prefix {@code ssyncd}. */
+  String qualifiedName(String key) {
+    return pathOf(key).replaceFirst("^ssyncd\\.", "");
+  }
+
+  /** Records a configuration error for the key. */
+  @Override
+  public void wrong(String key, String what) {
+    known.add(key);
+    addProblem(originOf(key), key, what);
+  }
+
+  /**
+   * Records an error for each key in this section that was never read. Call this method after
+   * reading all keys.
+   */
+  void reportUnknownKeys() {
+    if (object == null) {
+      return;
+    }
+    for (String key : new TreeSet<>(object.keySet())) {
+      if (!known.contains(key)) {
+        String meant =
+            SpellingSuggester.closestMatch(key, known)
+                .map(k -> "; did you mean " + k + "?")
+                .orElse("");
+        addProblem(originOf(key), key, "is unknown" + meant);
+      }
+    }
+  }
+
+  /** Records an error for each unknown key, first in the subsections and then in this section. */
+  void reportUnknownKeysRecursively() {
+    sections.values().forEach(ConfigSection::reportUnknownKeysRecursively);
+    reportUnknownKeys();
+  }
+
+  private @Nullable ConfigValue value(String key) {
+    known.add(key);
+    keyRecorder.recordLookup(pathOf(key));
+    ConfigValue value = object == null ? null : object.get(key);
+    return value == null || value.valueType() == ConfigValueType.NULL ? null : value;
+  }
+
+  private Config wrapValue(String key) {
+    ConfigValue value = value(key);
+    if (value == null) {
+      throw new IllegalStateException(key + " was read although it is not set");
+    }
+    return value.atKey("v");
+  }
+
+  private <T> T readAndRecord(String key, T fallback, Supplier<T> read) {
+    T found = readOrDefault(key, fallback, read);
+    values.put(
+        pathOf(key),
+        found instanceof Duration time
+            ? SettingsReference.formatValue(time)
+            : String.valueOf(found));
+    return found;
+  }
+
+  private <T> T readOrDefault(String key, T fallback, Supplier<T> read) {
+    if (value(key) == null) {
+      return fallback;
+    }
+    try {
+      return read.get();
+    } catch (ConfigException e) {
+      // The exception message has the form "FILE: LINE: v ...". Strip that prefix, because this
+      // class adds its own location.
+      String message = String.valueOf(e.getMessage());
+      int at = message.indexOf(": v ");
+      String what = at >= 0 ? message.substring(at + 4) : message.replaceFirst("^.*?: \\d+: ", "");
+      addProblem(originOf(key), key, what.replace(" at 'v'", ""));
+      return fallback;
+    }
+  }
+
+  private <T> T checkRange(String key, T value, T fallback, boolean fits, String range) {
+    if (fits) {
+      return value;
+    }
+    addProblem(originOf(key), key, "must be between " + range + ", not " + string(key, ""));
+    return fallback;
+  }
+
+  private ConfigOrigin originOf(String key) {
+    ConfigValue value = unresolvedValue(key);
+    if (value == null) {
+      value = object == null ? null : object.get(key);
+    }
+    return value == null ? origin : value.origin();
+  }
+
+  private @Nullable ConfigValue unresolvedValue(String key) {
+    try {
+      return unresolved == null ? null : unresolved.get(key);
+    } catch (ConfigException.NotResolved e) {
+      // The section is itself a substitution, so use the line numbers of the section that it refers
+      // to.
+      return null;
+    }
+  }
+
+  private String pathOf(String key) {
+    String quoted = ConfigUtil.joinPath(key);
+    return path.isEmpty() ? quoted : path + "." + quoted;
+  }
+
+  private void addProblem(ConfigOrigin where, String key, String what) {
+    String problem = formatOrigin(where) + ": " + pathOf(key) + " " + what;
+    // Avoid duplicate errors, because a key may be read twice.
+    if (!problems.contains(problem)) {
+      problems.add(problem);
+    }
+  }
+
+  static String formatOrigin(ConfigOrigin where) {
+    String file =
+        where.filename() == null
+            ? where.description().replaceFirst(": \\d+(-\\d+)?$", "")
+            : where.filename();
+    return where.lineNumber() > 0 ? file + ":" + where.lineNumber() : file;
+  }
+}

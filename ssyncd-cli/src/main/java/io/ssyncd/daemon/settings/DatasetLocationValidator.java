@@ -1,0 +1,111 @@
+package io.ssyncd.daemon.settings;
+
+import io.ssyncd.data.Dataset;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/**
+ * Validates the locations of datasets. A dataset is renamed and replaced as a whole, so no other
+ * configured location may overlap with the dataset or its replica location. Several datasets may
+ * share one replica location.
+ */
+final class DatasetLocationValidator {
+  private static final Pattern COMPONENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.:-]*");
+
+  /**
+   * ZFS allows 255 characters. The remainder is reserved for the names of child datasets and
+   * snapshots.
+   */
+  private static final int MAX_ZFS_NAME_LENGTH = 128;
+
+  private final ReplicatedPathValidator paths;
+
+  /** The ZFS dataset names seen so far, by configuration key. */
+  private final Map<String, String> datasets = new LinkedHashMap<>();
+
+  private final Set<String> zfsCopies = new HashSet<>();
+  private final Set<Path> btrfsCopies = new HashSet<>();
+
+  DatasetLocationValidator(ReplicatedPathValidator paths) {
+    this.paths = paths;
+  }
+
+  /** Validates the dataset's locations, and records any errors in the section. */
+  void check(Dataset set, ConfigSection section) {
+    switch (set.fileSystem()) {
+      case ZFS -> checkZfs(set, section);
+      case BTRFS -> checkBtrfs(section);
+    }
+  }
+
+  private void checkZfs(Dataset set, ConfigSection section) {
+    boolean live = reserveZfsName(section, "zfs", set.live());
+    boolean copies =
+        !zfsCopies.add(set.copies()) || reserveZfsName(section, "copies", set.copies());
+    if (live && copies) {
+      String pool = set.live().substring(0, set.live().indexOf('/'));
+      if (!set.copies().startsWith(pool + "/")) {
+        section.wrong(
+            "copies",
+            "must be in the pool "
+                + pool
+                + ", because ssyncd renames a replica to put it into service, and ZFS cannot rename"
+                + " across pools");
+      }
+    }
+  }
+
+  private boolean reserveZfsName(ConfigSection section, String key, String name) {
+    Optional<String> objection = findNameProblem(name);
+    objection.ifPresentOrElse(
+        why -> section.wrong(key, why), () -> datasets.put(section.qualifiedName(key), name));
+    return objection.isEmpty();
+  }
+
+  private Optional<String> findNameProblem(String name) {
+    List<String> components = List.of(name.split("/", -1));
+    if (name.length() > MAX_ZFS_NAME_LENGTH
+        || !components.stream().allMatch(COMPONENT.asMatchPredicate())) {
+      return Optional.of(
+          "must be POOL/DATASET with at most "
+              + MAX_ZFS_NAME_LENGTH
+              + " characters, where each name starts with a letter or digit and may also contain _"
+              + " . : -, not \""
+              + name
+              + "\"");
+    }
+    if (components.size() == 1) {
+      return Optional.of("is the root of a pool; specify a dataset below " + name);
+    }
+    return datasets.entrySet().stream()
+        .filter(
+            other ->
+                isSameOrAncestor(name, other.getValue())
+                    || isSameOrAncestor(other.getValue(), name))
+        .map(other -> "overlaps with " + other.getKey() + ", " + other.getValue())
+        .findFirst();
+  }
+
+  private static boolean isSameOrAncestor(String parent, String child) {
+    return (child + "/").startsWith(parent + "/");
+  }
+
+  private void checkBtrfs(ConfigSection section) {
+    reservePath(section, "btrfs");
+    if (btrfsCopies.add(section.path("copies", ""))) {
+      reservePath(section, "copies");
+    }
+  }
+
+  private void reservePath(ConfigSection section, String key) {
+    paths
+        .reservePath(section.qualifiedName(key), section.path(key, ""), Map.of())
+        .ifPresent(why -> section.wrong(key, why));
+  }
+}

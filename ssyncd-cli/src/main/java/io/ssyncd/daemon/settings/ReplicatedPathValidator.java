@@ -1,0 +1,164 @@
+package io.ssyncd.daemon.settings;
+
+import io.ssyncd.log.LogConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Validates the paths of file sets and datasets. Other members can write to these paths, so a path
+ * must not contain the daemon's own configuration or programs. Two paths must not overlap. Symbolic
+ * links are followed.
+ */
+final class ReplicatedPathValidator {
+  /** Directories that must not be replicated as a whole. Their subdirectories are allowed. */
+  private static final Set<Path> SYSTEM_DIRECTORIES =
+      paths(
+          "/",
+          "/bin",
+          "/boot",
+          "/etc",
+          "/home",
+          "/lib",
+          "/lib64",
+          "/root",
+          "/run",
+          "/sbin",
+          "/tmp",
+          "/usr",
+          "/usr/bin",
+          "/usr/lib",
+          "/usr/sbin",
+          "/var",
+          "/var/lib");
+
+  private static final Set<Path> VIRTUAL_FILE_SYSTEMS = paths("/dev", "/proc", "/sys");
+
+  private final Path dataDirectory;
+
+  /** The files that the daemon trusts or executes, by the name used in error messages. */
+  private final Map<String, Path> protectedFiles = new TreeMap<>();
+
+  /** The replicated paths accepted so far, by the name used in error messages. */
+  private final Map<String, Path> reservedPaths = new LinkedHashMap<>();
+
+  /**
+   * @param dataDirectory the daemon's data directory, which holds the Raft log
+   */
+  ReplicatedPathValidator(Path dataDirectory) {
+    this.dataDirectory = dataDirectory;
+  }
+
+  private static Set<Path> paths(String... all) {
+    return java.util.Arrays.stream(all)
+        .map(Path::of)
+        .collect(java.util.stream.Collectors.toUnmodifiableSet());
+  }
+
+  /**
+   * Forbids every replicated directory from containing the file.
+   *
+   * @param name describes the file in error messages, after the words "must not contain"
+   */
+  ReplicatedPathValidator protect(String name, Path file) {
+    protectedFiles.put(name, file.toAbsolutePath());
+    return this;
+  }
+
+  /**
+   * Forbids every replicated directory from containing the cluster's TLS certificate, key or CA
+   * file.
+   */
+  ReplicatedPathValidator protect(LogConfig log) {
+    log.tls().ifPresent(tls -> protect("cluster.tls.certificate", tls.certificate()));
+    log.tls().ifPresent(tls -> protect("cluster.tls.key", tls.key()));
+    log.tls().ifPresent(tls -> protect("cluster.tls.ca", tls.ca()));
+    return this;
+  }
+
+  /**
+   * Validates and reserves a file set's path. Returns an error message, or empty if the path is
+   * valid.
+   *
+   * @param programs the file set's check and reload programs
+   */
+  Optional<String> reserveFileSetPath(String name, Path path, Map<String, Path> programs) {
+    return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
+        ? Optional.of(
+            "is not a directory; to replicate one file, set path to its directory and add only ="
+                + " [\"FILE\"] to the file set")
+        : reservePath("the path of file set " + name, path, programs);
+  }
+
+  /**
+   * Validates and reserves the path of a replicated directory. Returns an error message, or empty
+   * if the path is valid.
+   *
+   * @param name describes the directory in error messages, after the words "overlaps with"
+   */
+  Optional<String> reservePath(String name, Path path, Map<String, Path> programs) {
+    if (!path.isAbsolute()) {
+      return Optional.of("must be an absolute path, not " + path);
+    }
+    if (!path.normalize().equals(path)) {
+      return Optional.of("must not contain . or .. components; write " + path.normalize());
+    }
+    Path real = resolveSymlinks(path);
+    if (SYSTEM_DIRECTORIES.contains(path) || SYSTEM_DIRECTORIES.contains(real)) {
+      return Optional.of("is the system directory " + real + "; specify a subdirectory");
+    }
+    if (VIRTUAL_FILE_SYSTEMS.stream().anyMatch(real::startsWith)) {
+      return Optional.of(
+          "is in a virtual file system of the kernel (" + real + "), which cannot be replicated");
+    }
+    if (overlap(path, dataDirectory)) {
+      return Optional.of("overlaps with data-dir, " + dataDirectory);
+    }
+    Map<String, Path> all = new LinkedHashMap<>(protectedFiles);
+    programs.forEach((key, program) -> all.put("its own " + key + " program", program));
+    for (Map.Entry<String, Path> each : all.entrySet()) {
+      if (contains(path, each.getValue())) {
+        return Optional.of(
+            "must not contain "
+                + each.getKey()
+                + ", "
+                + each.getValue()
+                + ", because other members could then control this daemon by writing to that path");
+      }
+    }
+    for (Map.Entry<String, Path> other : reservedPaths.entrySet()) {
+      if (overlap(path, other.getValue())) {
+        return Optional.of("overlaps with " + other.getKey() + ", " + other.getValue());
+      }
+    }
+    reservedPaths.put(name, path);
+    return Optional.empty();
+  }
+
+  private static boolean overlap(Path one, Path other) {
+    return contains(one, other) || contains(other, one);
+  }
+
+  private static boolean contains(Path directory, Path file) {
+    return file.startsWith(directory)
+        || resolveSymlinks(file).startsWith(resolveSymlinks(directory));
+  }
+
+  /** Resolves symbolic links in the longest existing prefix of the path. */
+  private static Path resolveSymlinks(Path path) {
+    Path absolute = path.toAbsolutePath().normalize();
+    for (Path at = absolute; at != null; at = at.getParent()) {
+      try {
+        return at.toRealPath().resolve(at.relativize(absolute)).normalize();
+      } catch (IOException e) {
+        continue; // This prefix does not exist, so try its parent.
+      }
+    }
+    return absolute;
+  }
+}

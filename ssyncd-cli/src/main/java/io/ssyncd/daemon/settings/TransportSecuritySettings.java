@@ -1,0 +1,175 @@
+package io.ssyncd.daemon.settings;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.io.DiskErrors;
+import io.ssyncd.log.tls.Credentials;
+import io.ssyncd.log.tls.CredentialsException;
+import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.log.tls.TlsFiles;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.function.Function;
+
+/**
+ * Reads and validates {@code cluster.tls} and {@code cluster.key-file}. Plain text between hosts
+ * must be enabled explicitly, because an attacker on the network could read session keys and modify
+ * sessions.
+ */
+final class TransportSecuritySettings {
+  private static final String IMPERSONATION_WARNING =
+      " Any local user on a member's host can also impersonate that member; set cluster.key-file to"
+          + " prevent this.";
+
+  private final List<Warning> warnings;
+
+  TransportSecuritySettings(List<Warning> warnings) {
+    this.warnings = warnings;
+  }
+
+  /**
+   * Reads the shared key that authenticates members when TLS is off. Returns empty if no key file
+   * is configured or the file is unusable.
+   */
+  static Optional<SharedKey> readSharedKey(ConfigSection cluster) {
+    Path file = cluster.path("key-file", "");
+    if (!cluster.has("key-file")) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(SharedKey.read(file));
+    } catch (IOException e) {
+      abortOnDiskError(e);
+      cluster.wrong("key-file", "cannot be used: " + e.getMessage());
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Reads {@code cluster.tls} and validates the certificate and key files that it names.
+   *
+   * @param self the member that the certificate must identify; empty if another configuration error
+   *     left it unknown
+   * @return the TLS files, or empty for plain text
+   */
+  Optional<TlsFiles> readTls(
+      ConfigSection cluster,
+      SortedMap<String, LogConfig.MemberAddress> members,
+      Optional<MemberName> self) {
+    ConfigSection tls = cluster.section("tls");
+    boolean enabled = tls.bool("enabled", /* fallback= */ true);
+    boolean files = tls.has("certificate") | tls.has("key") | tls.has("ca");
+    if (tls.present() && enabled) {
+      if (cluster.has("key-file")) {
+        cluster.wrong(
+            "key-file",
+            "cannot be combined with TLS, whose certificates already authenticate the members;"
+                + " remove cluster.key-file or disable TLS");
+      }
+      Optional<TlsFiles> read = readTlsPaths(cluster, tls, files);
+      tls.reportUnknownKeys();
+      read.ifPresent(found -> self.ifPresent(name -> validateCredentials(tls, found, name)));
+      return read;
+    }
+    tls.reportUnknownKeys();
+    validatePlainText(cluster, tls.present(), members);
+    return Optional.empty();
+  }
+
+  private static Optional<TlsFiles> readTlsPaths(
+      ConfigSection cluster, ConfigSection tls, boolean any) {
+    if (!any) {
+      cluster.wrong(
+          "tls",
+          "needs certificate, key and ca; to run without encryption, set tls { enabled = false }");
+      return Optional.empty();
+    }
+    boolean all =
+        !tls.required("certificate").isEmpty()
+            & !tls.required("key").isEmpty()
+            & !tls.required("ca").isEmpty();
+    Path certificate = tls.path("certificate", "");
+    Path key = tls.path("key", "");
+    Path ca = tls.path("ca", "");
+    return all ? Optional.of(new TlsFiles(certificate, key, ca)) : Optional.empty();
+  }
+
+  private void validateCredentials(ConfigSection tls, TlsFiles files, MemberName self) {
+    List<CredentialsException> unread = Credentials.unread(files);
+    unread.forEach(TransportSecuritySettings::abortOnDiskError);
+    if (!unread.isEmpty()) {
+      unread.forEach(each -> tls.wrong(each.part().word(), String.valueOf(each.getMessage())));
+      return;
+    }
+    try {
+      Credentials credentials = Credentials.load(files, self);
+      files.exposure().ifPresent(text -> warnings.add(WarningCatalogue.KEY_READABLE.with(text)));
+      credentials
+          .endsSoon(Instant.now())
+          .ifPresent(text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.with(text)));
+    } catch (CredentialsException e) {
+      abortOnDiskError(e);
+      tls.wrong(e.part().word(), String.valueOf(e.getMessage()));
+    }
+  }
+
+  private void validatePlainText(
+      ConfigSection cluster,
+      boolean tlsSectionPresent,
+      SortedMap<String, LogConfig.MemberAddress> members) {
+    // Without cluster.tls, the configuration is valid only if all members resolve to loopback
+    // addresses, so the DNS lookups must not time out.
+    boolean loopback =
+        allOnLoopback(
+            members, tlsSectionPresent ? HostLookup::await : HostLookup::awaitWithoutTimeout);
+    if (!tlsSectionPresent && !loopback) {
+      cluster.wrong(
+          "tls",
+          "is missing, and it is required unless all members use loopback addresses; set its"
+              + " certificate, key and ca (ssyncd tls init creates them), or set tls { enabled ="
+              + " false }");
+    }
+    if (tlsSectionPresent && loopback) {
+      return;
+    }
+    String text =
+        loopback
+            ? "cluster.tls is not set, so members communicate in plain text. All members use"
+                + " loopback addresses, so the traffic stays on this host."
+            : "Members communicate in plain text, so anyone with access to the network path can"
+                + " read or modify sessions. Configure cluster.tls.";
+    warnings.add(
+        WarningCatalogue.PLAIN_TEXT.with(
+            cluster.has("key-file") ? text : text + IMPERSONATION_WARNING));
+  }
+
+  /**
+   * Returns whether members communicate in plain text and at least one has a non-loopback address.
+   */
+  static boolean isUnencryptedOnNetwork(LogConfig log) {
+    return log.tls().isEmpty() && !allOnLoopback(log.members(), HostLookup::await);
+  }
+
+  /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
+  private static void abortOnDiskError(Exception e) {
+    if (DiskErrors.isCauseOf(e)) {
+      throw new UncheckedIOException(e.getMessage(), new IOException(e));
+    }
+  }
+
+  private static boolean allOnLoopback(
+      SortedMap<String, LogConfig.MemberAddress> members,
+      Function<HostLookup, HostLookup.Result> wait) {
+    // Start all lookups before waiting for any, so that their timeouts overlap.
+    List<HostLookup> lookups =
+        members.values().stream().map(member -> HostLookup.start(member.host())).toList();
+    return lookups.stream().map(wait).allMatch(HostLookup.Result::isLoopback);
+  }
+}

@@ -1,0 +1,172 @@
+package io.ssyncd.manual;
+
+import io.ssyncd.daemon.Version;
+import io.ssyncd.daemon.settings.Setting;
+import io.ssyncd.daemon.settings.SettingsReference;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import picocli.AutoComplete;
+import picocli.CommandLine;
+
+/** Writes the man pages and shell completions into a {@code share} directory. */
+public final class ManPageGenerator {
+  private static final List<String> ENVIRONMENT =
+      List.of(
+          "SSYNCD_SOCKET",
+          "The path of the daemon's control socket. --socket overrides this variable.",
+          "NO_COLOR",
+          "If this variable is set, output is not coloured. Output that does not go to a terminal"
+              + " is never coloured.",
+          "JAVA_HOME",
+          "The Java installation to use. The default is the java on PATH.",
+          "SSYNCDCTL_JAVA_OPTS",
+          "Additional options for the Java virtual machine.");
+
+  private final String date;
+  private final String version = new Version().getVersion()[0];
+
+  ManPageGenerator(String date) {
+    this.date = date;
+  }
+
+  /**
+   * Takes two arguments: the output directory and the build timestamp. A fixed timestamp makes the
+   * output reproducible.
+   */
+  public static void main(String[] args) throws IOException {
+    LocalDate day = LocalDate.ofInstant(Instant.parse(args[1]), ZoneOffset.UTC);
+    for (Map.Entry<String, String> file :
+        new ManPageGenerator(day.toString()).generateFiles().entrySet()) {
+      Path to = Path.of(args[0]).resolve(file.getKey());
+      Files.createDirectories(to.getParent());
+      Files.writeString(to, file.getValue());
+    }
+  }
+
+  /** Returns the content of each generated file, indexed by its path relative to {@code share}. */
+  Map<String, String> generateFiles() {
+    CommandLine tool = io.ssyncd.ctl.Main.commandLine();
+    CommandLine daemon = io.ssyncd.daemon.Main.commandLine();
+    Map<String, String> files = new LinkedHashMap<>();
+    files.put("man/man1/ssyncdctl.1", renderSsyncdctlPage(tool));
+    files.put("man/man8/ssyncd.8", renderDaemonPage(daemon));
+    files.put("man/man5/ssyncd.conf.5", renderConfigPage());
+    for (CommandLine each : List.of(tool, daemon)) {
+      String name = each.getCommandName();
+      // Remove the shebang line, because the completion script is sourced and never executed.
+      String bash = AutoComplete.bash(name, each).replaceFirst("^#!.*\n", "");
+      files.put("bash-completion/completions/" + name, bash);
+      files.put("zsh/site-functions/_" + name, ZshCompletion.of(each));
+    }
+    return files;
+  }
+
+  private String renderSsyncdctlPage(CommandLine line) {
+    TroffWriter page = new TroffWriter("ssyncdctl", 1, date, version);
+    page.section("NAME").text("ssyncdctl - inspect and control the ssyncd on this host");
+    page.section("SYNOPSIS").text("ssyncdctl [--socket PATH] [-o text|json] COMMAND [ARGUMENT...]");
+    page.section("DESCRIPTION");
+    page.text(
+        "Sends a command to the ssyncd on this host through its control socket, and prints the"
+            + " response. Errors and progress reports go to standard error. In a terminal,"
+            + " destructive commands ask for confirmation. ssyncdctl COMMAND --help describes a"
+            + " single command.");
+    CommandPage commands = new CommandPage(page);
+    page.section("OPTIONS");
+    commands.globalOptions(line.getCommandSpec());
+    page.section("COMMANDS");
+    Map<String, CommandLine> subcommands = CommandPage.subcommandsByName(line);
+    io.ssyncd.ctl.Main.topics()
+        .forEach(
+            (words, names) -> {
+              page.subsection(words);
+              for (String name : names) {
+                CommandLine verb = subcommands.get(name);
+                if (verb != null) {
+                  commands.appendCommand(verb);
+                }
+              }
+            });
+    page.section("EXAMPLES AND EXIT STATUS");
+    page.text("Further examples are listed under each command above.");
+    commands.appendFooter(line.getCommandSpec());
+    page.section("ENVIRONMENT");
+    for (int i = 0; i < ENVIRONMENT.size(); i += 2) {
+      page.term(ENVIRONMENT.get(i)).text(ENVIRONMENT.get(i + 1));
+    }
+    page.section("FILES");
+    page.term("/run/ssyncd/ssyncd.sock").text("The control socket.");
+    return page.section("SEE ALSO").text("ssyncd(8), ssyncd.conf(5)").toString();
+  }
+
+  private String renderDaemonPage(CommandLine line) {
+    TroffWriter page = new TroffWriter("ssyncd", 8, date, version);
+    page.section("NAME").text("ssyncd - replicate sticky sessions between load balancers");
+    page.section("SYNOPSIS").text("ssyncd [OPTION...]");
+    page.paragraph("ssyncd COMMAND [ARGUMENT...]");
+    page.section("DESCRIPTION");
+    page.text(
+        "ssyncd replicates sticky sessions between load balancers through a Raft log. It supports"
+            + " Pound's HTTP sessions, xt_recent tables and nftables maps. The leader reads new"
+            + " sessions from its Pound and kernel. The other balancers write those sessions to"
+            + " their own Pound and kernel, so that clients keep their backends after a failover."
+            + " ssyncd can also replicate directories (file sets) and ZFS or btrfs datasets.");
+    page.paragraph(
+        "By default, the daemon runs in the foreground and logs to standard error. Use ssyncdctl(1)"
+            + " to inspect and control it.");
+    CommandPage commands = new CommandPage(page);
+    page.section("OPTIONS");
+    commands.options(io.ssyncd.daemon.Main.generalOptions(line.getCommandSpec()));
+    page.section("PAIR MODE OPTIONS");
+    page.text(
+        "Pair mode runs two members without a configuration file, and accepts the flags of the C++"
+            + " ssyncd.");
+    commands.options(io.ssyncd.daemon.Main.pairOptions(line.getCommandSpec()));
+    page.section("COMMANDS");
+    line.getSubcommands().values().forEach(commands::appendCommand);
+    page.section("EXAMPLES AND EXIT STATUS");
+    page.text("The following examples show the usual ways to start ssyncd.");
+    commands.appendFooter(line.getCommandSpec());
+    page.section("FILES");
+    page.term("/etc/ssyncd/ssyncd.conf").text("The configuration file; see ssyncd.conf(5).");
+    page.term("/var/lib/ssyncd")
+        .text(
+            "The Raft log and its snapshots. They contain session keys, so only the daemon's user"
+                + " can read them.");
+    page.term("/run/ssyncd/ssyncd.sock").text("The control socket.");
+    return page.section("SEE ALSO").text("ssyncdctl(1), ssyncd.conf(5)").toString();
+  }
+
+  private String renderConfigPage() {
+    TroffWriter page = new TroffWriter("ssyncd.conf", 5, date, version);
+    page.section("NAME").text("ssyncd.conf - configuration file of ssyncd");
+    page.section("DESCRIPTION");
+    page.text("This page describes every key of the configuration file of ssyncd(8).");
+    ConfigurationPage.INTRODUCTION.forEach(text -> page.paragraph(text.replace("`", "")));
+    page.section("EXAMPLE").text(ConfigurationPage.EXAMPLE_TITLE);
+    page.verbatim(ConfigurationPage.EXAMPLE.lines().toList());
+    page.section("KEYS");
+    String before = "";
+    for (Setting setting : SettingsReference.all()) {
+      String group = setting.section();
+      if (!group.equals(before)) {
+        page.subsection(group);
+        before = group;
+      }
+      page.term(setting.path())
+          .text(setting.meaning())
+          .indentedParagraph(setting.describeTypeAndDefault());
+      page.text(
+          setting.isReloadable() ? "Applied by ssyncdctl reload." : "A change needs a restart.");
+    }
+    page.section("FILES").term("/etc/ssyncd/ssyncd.conf").text("The default configuration file.");
+    return page.section("SEE ALSO").text("ssyncd(8), ssyncdctl(1)").toString();
+  }
+}

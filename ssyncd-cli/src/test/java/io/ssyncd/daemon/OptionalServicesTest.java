@@ -1,0 +1,60 @@
+package io.ssyncd.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.daemon.hooks.HookRunner;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsException;
+import io.ssyncd.daemon.settings.SettingsFile;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+
+/** Who has no datasets pays nothing for them. */
+class OptionalServicesTest {
+  @Test
+  void loadsNoDatasetClassesWithoutDataSection() throws Exception {
+    List<URL> path = new ArrayList<>();
+    for (String each : System.getProperty("java.class.path").split(":", -1)) {
+      path.add(Path.of(each).toUri().toURL());
+    }
+    List<String> loaded = new CopyOnWriteArrayList<>();
+    try (URLClassLoader fresh =
+        new URLClassLoader(path.toArray(URL[]::new), ClassLoader.getPlatformClassLoader()) {
+          @Override
+          protected Class<?> findClass(String name) throws ClassNotFoundException {
+            loaded.add(name);
+            return super.findClass(name);
+          }
+        }) {
+      fresh.loadClass(Plain.class.getName()).getMethod("begin").invoke(null);
+    }
+    assertThat(loaded)
+        .contains(OptionalServices.class.getName())
+        .noneMatch(name -> name.startsWith("io.ssyncd.data."));
+  }
+
+  /** The beginning of a daemon with nothing but sessions. */
+  public static final class Plain {
+    private Plain() {}
+
+    public static void begin() throws SettingsException {
+      Settings settings =
+          SettingsFile.parse(
+              "ssyncd { node = a, cluster { tls.enabled = false,"
+                  + " members.a.address = \"127.0.0.1:1\" } }",
+              "test");
+      try (HookRunner hooks = new HookRunner(settings.hooks(), "a", "prod");
+          OptionalServices parts = new OptionalServices(settings, hooks)) {
+        assertThat(parts.services()).isEmpty();
+        assertThat(parts.overviews()).isEmpty();
+        assertThat(parts.extraHandoverTime()).isZero();
+        assertThat(parts.controlHandlers()).containsKeys("data-status", "files-status");
+      }
+    }
+  }
+}

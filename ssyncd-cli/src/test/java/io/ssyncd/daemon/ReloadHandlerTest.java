@@ -1,0 +1,164 @@
+package io.ssyncd.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.session.Feed;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ReloadHandlerTest {
+  private static final String BEGIN =
+      """
+      ssyncd {
+        node = lb1
+        cluster { tls { enabled = false }, members { lb1 { address = "127.0.0.1:7777" } } }
+        http { farms { shop {} } }
+        %s
+      }
+      """;
+
+  @TempDir Path dir;
+  private Path file;
+  private final List<Settings> read = new ArrayList<>();
+  private final List<String> hooks = new ArrayList<>();
+  private ReloadHandler verb;
+
+  @BeforeEach
+  void start() throws Exception {
+    file = dir.resolve("ssyncd.conf");
+    write("hooks.timeout = 5 s");
+    verb =
+        new ReloadHandler(file, SettingsFile.read(file), read::add)
+            .register("hooks\\..*", (next, changed) -> hooks.addAll(changed))
+            .register(
+                "metrics\\.listen",
+                (next, changed) -> {
+                  throw new IOException("that port is taken");
+                });
+  }
+
+  private void write(String line) throws IOException {
+    Files.writeString(file, BEGIN.formatted(line));
+  }
+
+  private RecordedReloadReply reload() throws IOException {
+    RecordedReloadReply answer = new RecordedReloadReply();
+    verb.handle(JsonNodeFactory.instance.objectNode(), answer);
+    return answer;
+  }
+
+  @Test
+  void appliesReloadableKeysAndListsKeysThatNeedRestart() throws Exception {
+    write("hooks.timeout = 7 s, promotion.deadline = 3 s, cluster.durability = fsync");
+    RecordedReloadReply answer = reload();
+    assertThat(answer.exit).isEqualTo(ExitCode.OK);
+    assertThat(answer.list("taken")).containsExactly("hooks.timeout");
+    assertThat(answer.list("restart"))
+        .as("not a default that is said")
+        .containsExactly("promotion.deadline");
+    assertThat(hooks).containsExactly("hooks.timeout");
+    assertThat(read.get(0).hooks().timeout()).isEqualTo(Duration.ofSeconds(7));
+
+    RecordedReloadReply again = reload();
+    assertThat(again.list("taken")).isEmpty();
+    assertThat(again.list("restart")).containsExactly("promotion.deadline");
+  }
+
+  @Test
+  void datasetSettingsRequireRestart() throws Exception {
+    write("hooks.timeout = 5 s, data.limit = off");
+    RecordedReloadReply answer = reload();
+    assertThat(answer.list("taken")).isEmpty();
+    assertThat(answer.list("restart")).contains("data.limit");
+  }
+
+  @Test
+  void invalidFileChangesNothingAndReportsLineNumber() throws Exception {
+    write("hooks.timeout = 7 s, promotion.gaet = strict");
+    RecordedReloadReply answer = reload();
+    assertThat(answer.exit).isEqualTo(ExitCode.CONFIGURATION);
+    assertThat(answer.error)
+        .contains("\n" + file + ":5: ")
+        .contains("promotion.gaet is unknown; did you mean gate?");
+    assertThat(read).isEmpty();
+    assertThat(hooks).isEmpty();
+  }
+
+  @Test
+  void reportsFailedSettingAndRetriesItOnNextReload() throws Exception {
+    write("hooks.timeout = 5 s, metrics.listen = \"127.0.0.1:1\"");
+    for (int i = 0; i < 2; i++) {
+      RecordedReloadReply answer = reload();
+      assertThat(answer.exit).isEqualTo(ExitCode.REFUSED);
+      assertThat(answer.list("failed")).containsExactly("metrics.listen: that port is taken");
+      assertThat(answer.list("restart")).isEmpty();
+    }
+  }
+
+  /** What was there before may be gone. */
+  @Test
+  void reappliesFailedSettingWhenFileRevertsToOldValue() throws Exception {
+    write("hooks.timeout = 5 s, metrics.listen = \"127.0.0.1:1\"");
+    assertThat(reload().exit).isEqualTo(ExitCode.REFUSED);
+    write("hooks.timeout = 5 s");
+    assertThat(reload().list("failed")).containsExactly("metrics.listen: that port is taken");
+  }
+
+  @Test
+  void reopensFarmOnlyWhenItsOwnOrSharedHttpSettingsChange() {
+    Feed shop = Feed.farm("shop");
+    Feed other = Feed.farm("my shop");
+    assertThat(new ChangedFeeds(Set.of("http.farms.shop.config"))).accepts(shop).rejects(other);
+    assertThat(new ChangedFeeds(Set.of("http.farms.\"my shop\""))).accepts(other).rejects(shop);
+    assertThat(new ChangedFeeds(Set.of("http.thinning.least"))).accepts(shop, other);
+    assertThat(
+            new ChangedFeeds(Set.of("http.materialise", "follower.cpu-percent", "recent.interval")))
+        .rejects(shop, other);
+  }
+
+  private static final class RecordedReloadReply implements ControlResponse {
+    private int exit = -1;
+    private JsonNode result = JsonNodeFactory.instance.objectNode();
+    private String error = "";
+
+    List<String> list(String name) {
+      List<String> texts = new ArrayList<>();
+      result.path(name).forEach(each -> texts.add(each.asText()));
+      return texts;
+    }
+
+    @Override
+    public void sendItem(JsonNode item) {
+      throw new AssertionError("no items: " + item);
+    }
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public void sendResult(int code, JsonNode all) {
+      exit = code;
+      result = all;
+    }
+
+    @Override
+    public void sendError(int code, String text) {
+      exit = code;
+      error = text;
+    }
+  }
+}

@@ -1,0 +1,41 @@
+package io.ssyncd.daemon.control;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+
+/**
+ * A process that puts requests to a daemon, as whatever user it is run as: one a line of its
+ * standard input. Prints the first line of each answer. Needs no class but this and {@link
+ * ControlAccessRole}, which chooses the socket as the tool has it do.
+ */
+final class ControlClientProcess {
+  private ControlClientProcess() {}
+
+  /** Asks. */
+  public static void main(String[] args) throws IOException {
+    BufferedReader in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    for (String request = in.readLine(); request != null; request = in.readLine()) {
+      System.out.println(sendRequest(Path.of(args[0]), request));
+    }
+  }
+
+  private static String sendRequest(Path control, String request) {
+    try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
+      channel.connect(UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedSocket(control)));
+      channel.write(ByteBuffer.wrap((request + "\n").getBytes(UTF_8)));
+      channel.shutdownOutput();
+      return new BufferedReader(Channels.newReader(channel, UTF_8)).readLine();
+    } catch (IOException e) {
+      return e.getMessage();
+    }
+  }
+}

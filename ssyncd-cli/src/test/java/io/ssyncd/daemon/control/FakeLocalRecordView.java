@@ -1,0 +1,135 @@
+package io.ssyncd.daemon.control;
+
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.Fields;
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.nft.NftEndpoints;
+import io.ssyncd.sink.pound.PoundEndpoints;
+import io.ssyncd.sink.recent.RecentEndpoints;
+import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.source.nft.NftConfig;
+import io.ssyncd.source.pound.PoundLinkConfig;
+import io.ssyncd.source.pound.ShownPlace;
+import io.ssyncd.source.recent.RecentConfig;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * A host whose Pound has one listener, of port 443, with a service {@code web} and one without a
+ * name; both have 10.0.0.10:8080 and 10.0.0.11:8081. Sessions are kept there by labels, or by
+ * positions as the first release did.
+ */
+final class FakeLocalRecordView implements HostRecords {
+  /** What the daemon keeps. */
+  static final List<EndpointFactory> KINDS =
+      List.of(
+          new PoundEndpoints(PoundLinkConfig::of, Map.of(), ""),
+          new RecentEndpoints(RecentConfig.defaults()),
+          new NftEndpoints(
+              new NftConfig(
+                  new MapGlobs(List.of()), Duration.ofSeconds(1), 10, false, Map.of(), Map.of()),
+              List.of()));
+
+  static final long PORT_443 = 0x8000_0000L + 443;
+  static final long WEB = 0xdead_beefL;
+  static final long UNNAMED = 0x1234_5678L;
+
+  /** A service that this host has not. */
+  static final long ELSEWHERE = 0x0bad_f00dL;
+
+  private static final List<String> NAMES = List.of("web", "");
+  private static final List<Long> SERVICES = List.of(WEB, UNNAMED);
+  private static final List<Long> BACKENDS = List.of(backend(0), backend(1));
+
+  /** How often it was asked how something is shown. */
+  int lookupCount;
+
+  /** What is told of records there. */
+  static RecordJsonConverter json() {
+    return new RecordJsonConverter(new ConfiguredRecordKinds(KINDS), new FakeLocalRecordView());
+  }
+
+  /** Records for somebody who may not see secrets. */
+  static SecretRedactor masked(Predicate<SessionKey> secret) {
+    return new SecretRedactor(secret, json(), false, false);
+  }
+
+  /** The label of a backend. */
+  static long backend(int position) {
+    return 0xaaaa_0000L + position;
+  }
+
+  /** A session by labels. */
+  static HttpSession session(long service, String key, int backend) {
+    return new HttpSession(
+        new HttpKey("shop", PORT_443, service, Bytes.utf8(key)),
+        backend(backend),
+        Bytes.utf8("10.0.0." + (10 + backend)),
+        1_700_000_000_000L);
+  }
+
+  /** A session by positions. */
+  static HttpSession sessionByPosition(int service, String key, int backend) {
+    return new HttpSession(
+        new HttpKey("shop", 0, service, Bytes.utf8(key)),
+        backend,
+        Bytes.utf8("10.0.0." + (10 + backend)),
+        1_700_000_000_000L);
+  }
+
+  @Override
+  public Optional<SessionKey> here(SessionKey kept) {
+    return kept instanceof HttpKey key && service(key) >= 0
+        ? Optional.of(new HttpKey(key.farm(), 0, service(key), key.key()))
+        : Optional.empty();
+  }
+
+  @Override
+  public Optional<SessionRecord> here(SessionRecord kept) {
+    HttpSession session = (HttpSession) kept;
+    int backend = position(BACKENDS, session.backend());
+    return here(session.key())
+        .filter(key -> backend >= 0)
+        .map(
+            key ->
+                new HttpSession((HttpKey) key, backend, session.address(), session.lastAccessMs()));
+  }
+
+  @Override
+  public Fields part(SessionKey kept) {
+    lookupCount++;
+    int service = kept instanceof HttpKey key ? service(key) : -1;
+    return service < 0
+        ? Fields.NONE
+        : ShownPlace.service(0, service, 443L, NAMES.get(service), true);
+  }
+
+  @Override
+  public Fields target(SessionRecord kept) {
+    lookupCount++;
+    return kept instanceof HttpSession
+        ? here(kept)
+            .map(its -> (HttpSession) its)
+            .map(its -> ShownPlace.backend(its, 8080 + its.backend(), true))
+            .orElse(Fields.NONE)
+        : Fields.NONE;
+  }
+
+  private static int service(HttpKey key) {
+    return key.listener() == 0 || key.listener() == PORT_443
+        ? position(SERVICES, key.service())
+        : -1;
+  }
+
+  private static int position(List<Long> labels, long number) {
+    return number < labels.size() ? (int) number : labels.indexOf(number);
+  }
+}

@@ -1,0 +1,188 @@
+package io.ssyncd.daemon.control;
+
+import static io.ssyncd.daemon.control.FakeLocalRecordView.ELSEWHERE;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.UNNAMED;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.WEB;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.session;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.sessionByPosition;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.LegacyListingWriter;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.HttpSession;
+import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a node answers of sessions that it keeps by labels and by positions. */
+@Timeout(120)
+class SessionLocationOutputTest {
+  private static final List<HttpSession> SESSIONS =
+      List.of(
+          session(ELSEWHERE, "lost", 0),
+          session(UNNAMED, "bob", 0),
+          session(UNNAMED, "cid", 7),
+          session(WEB, "ann", 1),
+          sessionByPosition(0, "zoe", 0));
+
+  @TempDir static Path dir;
+  private static SyncNode node;
+  private static ControlDispatcher verbs;
+
+  @BeforeAll
+  static void start() throws Exception {
+    node = new TestFarm(SESSIONS, key -> false).start(dir);
+    verbs = new ControlDispatcher(node, () -> {});
+  }
+
+  @AfterAll
+  static void stop() {
+    node.close();
+  }
+
+  @Test
+  void showReportsPoundPositionsAndServiceNames() throws Exception {
+    List<JsonNode> items = items("show", "kind", "http");
+
+    assertThat(items)
+        .map(item -> item.path("key").asText() + " " + place(item))
+        .containsExactly(
+            "ann 0/0/1 443 \"web\" 8081 true true",
+            "zoe 0/0/0 443 \"web\" 8080 true true",
+            "bob 0/1/0 443 null 8080 true true",
+            "cid 0/1/2863267847 443 null null true false",
+            "lost 2147484091/195948557/2863267840 443 null null false false");
+    assertThat(items).allMatch(item -> item.path("address").asText().startsWith("10.0.0.1"));
+  }
+
+  @Test
+  void legacyListingShowsPositionsOrRawIdsForUnknownServices() throws Exception {
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    items("show", "kind", "http").forEach(new LegacyListingWriter(text::writeBytes)::writeSession);
+
+    assertThat(text.toString(StandardCharsets.UTF_8))
+        .isEqualTo(
+            """
+            farm:  shop
+            \thttp Listener: 0
+             \t\tService: 0
+            \t\t\tSession: ann [ 1700000000 ] >> 10.0.0.11
+            \t\t\tSession: zoe [ 1700000000 ] >> 10.0.0.10
+             \t\tService: 1
+            \t\t\tSession: bob [ 1700000000 ] >> 10.0.0.10
+            \t\t\tSession: cid [ 1700000000 ] >> 10.0.0.17
+            \thttp Listener: 2147484091
+             \t\tService: 195948557
+            \t\t\tSession: lost [ 1700000000 ] >> 10.0.0.10
+            """);
+  }
+
+  @Test
+  void countReportsSessionsPerService() throws Exception {
+    assertThat(items("count", "kind", "http").get(0).path("services"))
+        .map(JsonNode::toString)
+        .hasSize(3)
+        .first()
+        .isEqualTo(
+            "{\"listener\":0,\"service\":0,\"port\":443,\"serviceName\":\"web\","
+                + "\"serviceHere\":true,\"count\":2}");
+  }
+
+  @Test
+  void findAndHistoryReportServiceAndBackendOfClient() throws Exception {
+    JsonNode found = result("find", "who", "ann").path("matches").path(0);
+    assertThat(place(found)).isEqualTo("0/0/1 443 \"web\" 8081 true true");
+    assertThat(found.path("since").path("index").asLong()).isPositive();
+
+    JsonNode record = result("history", "who", "ann").path("records").path(0);
+    assertThat(record.path("serviceName").asText()).isEqualTo("web");
+    JsonNode change = record.path("changes").path(0);
+    assertThat(change.path("backend").asLong()).isEqualTo(1);
+    assertThat(change.path("backendPort").asLong()).isEqualTo(8081);
+    assertThat(change.path("address").asText()).isEqualTo("10.0.0.11");
+  }
+
+  @Test
+  void topReportsPositionAndPortOfEachBackend() throws Exception {
+    assertThat(result("top", "", "").path("backends"))
+        .map(SessionLocationOutputTest::place)
+        .containsExactly(
+            "0/0/0 443 \"web\" 8080 true true",
+            "0/0/1 443 \"web\" 8081 true true",
+            "0/1/0 443 null 8080 true true",
+            "0/1/2863267847 443 null null true false",
+            "2147484091/195948557/2863267840 443 null null false false");
+  }
+
+  @Test
+  void purgeMatchesSessionsOfServicesUnknownToLocalPound() throws Exception {
+    ObjectNode request = JsonNodeFactory.instance.objectNode().put("verb", "purge");
+    request.put("key", "lost").put("dryRun", true).put("scope", "shop");
+
+    assertThat(ask(request).result.path("scopes").path(0).path("records").asInt()).isEqualTo(1);
+  }
+
+  private static String place(JsonNode item) {
+    return String.format(
+        "%s/%s/%s %s %s %s %s %s",
+        item.path("listener"),
+        item.path("service"),
+        item.path("backend"),
+        item.path("port"),
+        item.path("serviceName"),
+        item.path("backendPort"),
+        item.path("serviceHere"),
+        item.path("backendHere"));
+  }
+
+  private static List<JsonNode> items(String verb, String field, String value) throws Exception {
+    return ask(request(verb, field, value)).items;
+  }
+
+  private static JsonNode result(String verb, String field, String value) throws Exception {
+    return ask(request(verb, field, value)).result;
+  }
+
+  private static ObjectNode request(String verb, String field, String value) {
+    return JsonNodeFactory.instance.objectNode().put("verb", verb).put(field, value);
+  }
+
+  private static CollectedReply ask(ObjectNode request) throws Exception {
+    CollectedReply answered = new CollectedReply();
+    verbs.dispatch(request, answered);
+    return answered;
+  }
+
+  private static final class CollectedReply implements ControlResponse {
+    private final List<JsonNode> items = new ArrayList<>();
+    private JsonNode result = JsonNodeFactory.instance.nullNode();
+
+    @Override
+    public void sendItem(JsonNode item) {
+      items.add(item);
+    }
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public void sendResult(int exit, JsonNode said) {
+      result = said;
+    }
+
+    @Override
+    public void sendError(int exit, String error) {
+      throw new AssertionError(exit + ": " + error);
+    }
+  }
+}

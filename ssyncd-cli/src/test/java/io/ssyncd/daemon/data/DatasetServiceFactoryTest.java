@@ -1,0 +1,40 @@
+package io.ssyncd.daemon.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.log.tls.Authority;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What {@code ssyncd --check} says of a host that has no such file system. */
+class DatasetServiceFactoryTest {
+  @TempDir Path dir;
+
+  @ParameterizedTest
+  @CsvSource({"lb1, 78", "w1, 0"})
+  void checkRequiresDatasetFileSystemOnBalancerButNotOnWitness(String node, int exit)
+      throws Exception {
+    Authority.create(dir, "ssyncd").issue(node, 825, dir);
+    String text =
+        """
+        ssyncd {
+          node = NODE, data-dir = DIR/log
+          cluster.tls { certificate = DIR/NODE.crt, key = DIR/NODE.key, ca = DIR/ca.crt }
+          cluster.members.lb1 { address = "127.0.0.1:1" }
+          cluster.members.w1 { address = "127.0.0.1:2", witness = true }
+          data.sets.www { btrfs = /run/no-such/www, copies = DIR/copies }
+        }
+        """;
+    Path file =
+        Files.writeString(
+            dir.resolve("ssyncd.conf"), text.replace("NODE", node).replace("DIR", dir.toString()));
+
+    assertThat(SettingsFile.read(file).data()).as("a daemon starts all the same").isPresent();
+    assertThat(io.ssyncd.daemon.Main.commandLine().execute("--check", "--config", file.toString()))
+        .isEqualTo(exit);
+  }
+}

@@ -1,0 +1,56 @@
+package io.ssyncd.daemon.files;
+
+import static io.ssyncd.daemon.files.FakeFileSets.directory;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeEntry;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FileReadPermissionsTest {
+  @TempDir Path dir;
+
+  private int readers(String modeOfRoot, TreeEntry... tree) throws Exception {
+    Path root = Files.createDirectories(dir.resolve("root"));
+    Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
+    Files.setPosixFilePermissions(root, PosixFilePermissions.fromString(modeOfRoot));
+    return new FileReadPermissions(root, new Manifest(List.of(tree)))
+        .effectiveReadBits(tree[tree.length - 1]);
+  }
+
+  private TreeEntry file(String path, int mode) {
+    return new FakeFileSets(dir).file(path, mode, "");
+  }
+
+  @Test
+  void readAccessDependsOnEveryParentDirectory() throws Exception {
+    int all = FileReadPermissions.GROUP | FileReadPermissions.OTHERS;
+    assertThat(readers("rwxr-xr-x", file("f", 0644))).isEqualTo(all);
+    assertThat(readers("rwxr-xr-x", file("f", 0640))).isEqualTo(FileReadPermissions.GROUP);
+    assertThat(readers("rwxr-xr-x", file("f", 0600))).isZero();
+    assertThat(readers("rwxr-x---", file("f", 0644))).isEqualTo(FileReadPermissions.GROUP);
+    assertThat(readers("rwx------", file("f", 0644))).isZero();
+    assertThat(readers("rwxr-xr-x", directory("d", 0711), file("d/f", 0644))).isEqualTo(all);
+    assertThat(readers("rwxr-xr-x", directory("d", 0744), file("d/f", 0644)))
+        .as("who may list it and not enter it")
+        .isZero();
+    assertThat(
+            readers("rwxr-xr-x", directory("d", 0750), directory("d/e", 0755), file("d/e/f", 0644)))
+        .isEqualTo(FileReadPermissions.GROUP);
+  }
+
+  @Test
+  void fileWithUnknownParentPermissionsIsPrivate() {
+    TreeEntry file = file("f", 0644);
+    FileReadPermissions readers =
+        new FileReadPermissions(dir.resolve("none"), new Manifest(List.of(file)));
+    assertThat(readers.effectiveReadBits(file)).isZero();
+    assertThat(new FileReadPermissions(dir, Manifest.EMPTY).effectiveReadBits(file("d/f", 0644)))
+        .isZero();
+  }
+}

@@ -1,0 +1,22 @@
+package io.ssyncd.daemon.legacy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.sink.pound.PoundEndpoints;
+import io.ssyncd.source.pound.PoundLinkConfig;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class LegacyCompatibilityTest {
+  private static final PoundEndpoints POUND =
+      new PoundEndpoints(PoundLinkConfig::of, Map.of(), "/etc/pound/%s.cfg");
+
+  /** It ended the import: with LANG=C every name beyond ASCII is such a one. */
+  @Test
+  void farmNameThatIsInvalidInAPathHasNoPoundConfig() {
+    assertThat(LegacyCompatibility.farmConfigPath(POUND, "shop"))
+        .contains(Path.of("/etc/pound/shop.cfg"));
+    assertThat(LegacyCompatibility.farmConfigPath(POUND, "sh\0p")).isEmpty();
+  }
+}

@@ -1,0 +1,74 @@
+package io.ssyncd.daemon.systemd;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.DigestReport;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Warning;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class SystemdStatusSupplierTest {
+  private static final Duration MOMENT = Duration.ofMillis(50);
+  private static final Duration LONG = Duration.ofMinutes(1);
+
+  @Test
+  void reportsReadyWhenALeaderIsKnown() {
+    assertThat(report("lb1", true, MOMENT, MOMENT))
+        .isEqualTo(new SystemdNotifier.Report(true, true, "Follower of lb1"));
+    assertThat(report("lb2", true, MOMENT, MOMENT))
+        .isEqualTo(new SystemdNotifier.Report(true, true, "Leader, in state INGESTING"));
+    assertThat(report(null, false, MOMENT, MOMENT).ready()).isFalse();
+  }
+
+  /** keepalived may wait for this, and clients for keepalived. */
+  @Test
+  void reportsReadyWithoutLeaderAfterGracePeriod() {
+    assertThat(report(null, false, MOMENT, LONG, "no-quorum", "lag", "lag"))
+        .isEqualTo(
+            new SystemdNotifier.Report(
+                true, true, "No quorum; warnings (see ssyncdctl status): no-quorum, lag"));
+  }
+
+  @Test
+  void reportsNotAliveWhenThreadsAreStalled() {
+    SystemdNotifier.Report report = report("lb1", true, LONG, LONG);
+    assertThat(report.alive()).isFalse();
+    assertThat(report.text()).contains("60 s");
+  }
+
+  private static SystemdNotifier.Report report(
+      @Nullable String leader,
+      boolean quorum,
+      Duration stalled,
+      Duration running,
+      String... warnings) {
+    NodeStatus status =
+        new NodeStatus(
+            "lb2",
+            "follower",
+            NodeState.INGESTING,
+            Instant.EPOCH,
+            leader,
+            1,
+            1,
+            quorum,
+            true,
+            10,
+            10,
+            "0",
+            new DigestReport(0, null, List.of(), List.of()),
+            List.of(),
+            new NodeStatus.AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0),
+            new TreeMap<>(),
+            List.of(),
+            List.of(),
+            List.of(warnings).stream().map(code -> new Warning(code, "why")).toList());
+    return new SystemdStatusSupplier(() -> status, () -> stalled, () -> running).get();
+  }
+}

@@ -1,0 +1,45 @@
+package io.ssyncd.data;
+
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+
+/** A failed dataset operation. Its {@link Reason} determines how the caller reacts. */
+public final class DatasetException extends IOException {
+  private static final long serialVersionUID = 1;
+
+  /** The category of a failure. */
+  public enum Reason {
+    /** The operation is not allowed, so retrying will not help. */
+    REFUSED,
+    /** The disk is full. */
+    FULL,
+    /** A process is using the dataset. */
+    BUSY,
+    /** An incremental stream does not match the local base snapshot. */
+    BASE_DIFFERS,
+    /** Any other failure. */
+    FAILED
+  }
+
+  private final Reason reason;
+
+  /** Creates an exception whose message is shown to operators. */
+  public DatasetException(Reason reason, String message) {
+    super(message);
+    this.reason = reason;
+  }
+
+  /** Creates an exception with the reason {@link Reason#REFUSED}. */
+  public static DatasetException refused(String message) {
+    return new DatasetException(Reason.REFUSED, message);
+  }
+
+  /** Classifies any exception. Unrecognised exceptions count as {@link Reason#FAILED}. */
+  public static Reason reasonOf(Exception failure) {
+    if (failure instanceof FileSystemException fileError
+        && "No space left on device".equals(fileError.getReason())) {
+      return Reason.FULL;
+    }
+    return failure instanceof DatasetException known ? known.reason : Reason.FAILED;
+  }
+}

@@ -1,0 +1,49 @@
+package io.ssyncd.data;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+
+/** A complete dataset generation that can be pulled from a local or remote disk. Thread-safe. */
+public interface SnapshotOffer {
+  /** Returns the ZFS datasets or the btrfs subvolume that make up the generation, parents first. */
+  List<Part> parts();
+
+  /** Returns how many parts may be transferred concurrently. */
+  default int maxConcurrentStreams() {
+    return 1;
+  }
+
+  /**
+   * Writes the output of {@code zfs send} or {@code btrfs send}. Returns normally only if the
+   * stream is complete.
+   */
+  void send(StreamRequest request, OutputStream to) throws IOException;
+
+  /**
+   * One ZFS dataset, or the btrfs subvolume, of a replicated dataset.
+   *
+   * @param path the path below the top dataset: empty, or such as {@code /a/deep}
+   * @param id the ID of this part's snapshot in the offered generation
+   * @param bases the IDs of the earlier snapshots at which an incremental transfer can start
+   * @param properties the properties to set on the replica
+   */
+  record Part(String path, String id, List<String> bases, Map<String, String> properties) {
+    /**
+     * Returns whether a replica whose newest snapshot has this ID needs at most an incremental
+     * transfer.
+     */
+    public boolean isReachableFrom(String snapshotId) {
+      return id.equals(snapshotId) || bases.contains(snapshotId);
+    }
+  }
+
+  /**
+   * A request for the send stream of one part.
+   *
+   * @param base one of {@link Part#bases}; empty for a full stream
+   * @param token the ZFS resume token of an interrupted stream; otherwise empty
+   */
+  record StreamRequest(String path, String base, String token) {}
+}

@@ -1,0 +1,40 @@
+package io.ssyncd.data;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A retention policy that keeps the newest generation in each of the last N seconds, minutes, hours
+ * and days (UTC). Only periods that contain a generation count, so neither an idle month nor a
+ * clock jump empties the history.
+ */
+public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
+  /** The maximum number of generations that a dataset retains. */
+  public static final int MAX_GENERATIONS = 64;
+
+  /**
+   * Returns the generations to keep, which always include the newest.
+   *
+   * @param all the candidates, oldest first
+   */
+  public Set<GenerationName> selectRetained(List<Generation> all) {
+    Set<GenerationName> kept = new HashSet<>();
+    selectRetained(all, Math.max(1, seconds), TimeUnit.SECONDS, kept);
+    selectRetained(all, minutes, TimeUnit.MINUTES, kept);
+    selectRetained(all, hours, TimeUnit.HOURS, kept);
+    selectRetained(all, days, TimeUnit.DAYS, kept);
+    return kept;
+  }
+
+  private static void selectRetained(
+      List<Generation> all, int count, TimeUnit period, Set<GenerationName> kept) {
+    Set<Long> periods = new HashSet<>();
+    for (int i = all.size() - 1; i >= 0 && periods.size() < count; i--) {
+      if (periods.add(all.get(i).takenMs() / period.toMillis(1))) {
+        kept.add(all.get(i).name());
+      }
+    }
+  }
+}

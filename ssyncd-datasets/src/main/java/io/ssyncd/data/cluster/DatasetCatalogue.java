@@ -1,0 +1,224 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.SnapshotRetention;
+import io.ssyncd.node.ClusterLink;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of one dataset in the Raft log. Only the leader writes it, and always replaces it
+ * completely.
+ *
+ * @param epoch the epoch of the leader that wrote it
+ * @param liveMember the name of that leader, on which the dataset is live
+ * @param liveId the ID that distinguishes the live dataset from other data at the same location
+ * @param origin a description of how the dataset went live
+ * @param generations the retained generations, oldest first; each descends from the earlier ones.
+ *     Never empty
+ * @param replicas the replicas of the other balancers, by member name
+ */
+record DatasetCatalogue(
+    long epoch,
+    String liveMember,
+    String liveId,
+    String origin,
+    List<Generation> generations,
+    SortedMap<String, ReplicaState> replicas) {
+  /**
+   * The recorded state of one member's replica.
+   *
+   * @param newestComplete its newest complete generation
+   * @param diverged whether the live dataset does not descend from that generation
+   * @param pinned the generation last offered to the member, which it may have by now, or the one
+   *     to which a diverged replica must rewind
+   * @param lastContactMs when the member was last reachable
+   */
+  record ReplicaState(
+      @Nullable Generation newestComplete,
+      boolean diverged,
+      @Nullable Generation pinned,
+      long lastContactMs) {
+    /** Returns a replica from whose newest generation the live dataset descends. */
+    static ReplicaState notDiverged(
+        @Nullable Generation held, @Nullable Generation needed, long lastContactMs) {
+      return new ReplicaState(held, /* diverged= */ false, needed, lastContactMs);
+    }
+
+    Stream<Generation> incrementalBases() {
+      return Stream.concat(
+          Stream.ofNullable(diverged ? null : newestComplete), Stream.ofNullable(pinned));
+    }
+  }
+
+  DatasetCatalogue {
+    generations = List.copyOf(generations);
+    replicas = Collections.unmodifiableSortedMap(new TreeMap<>(replicas));
+  }
+
+  Generation newest() {
+    return generations.get(generations.size() - 1);
+  }
+
+  /**
+   * Returns the known ancestors of the live dataset, including those that are no longer retained.
+   */
+  Stream<Generation> lineage() {
+    return Stream.concat(
+        generations.stream(), replicas.values().stream().flatMap(ReplicaState::incrementalBases));
+  }
+
+  /** Returns the generations at which the other members' next incremental transfers can start. */
+  Set<GenerationName> incrementalBases() {
+    return replicas.values().stream()
+        .flatMap(ReplicaState::incrementalBases)
+        .map(Generation::name)
+        .collect(Collectors.toSet());
+  }
+
+  /**
+   * Returns a member's newest complete generation, or null if the member has none or its replica
+   * has diverged.
+   */
+  @Nullable Generation newestHeldBy(String member) {
+    ReplicaState copy = replicas.get(member);
+    return member.equals(liveMember)
+        ? newest()
+        : copy == null || copy.diverged() ? null : copy.newestComplete();
+  }
+
+  /**
+   * Returns whether the member with the live dataset took this snapshot, but has not yet committed
+   * it to the Raft log.
+   */
+  boolean isPending(GenerationName name) {
+    return name.epoch() == epoch && name.number() > newest().name().number();
+  }
+
+  /**
+   * Returns a copy whose newest generation is the given one, which may be new or newly confirmed as
+   * current.
+   */
+  DatasetCatalogue withNewest(Generation newest) {
+    List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());
+    next.add(newest);
+    SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
+    all.replaceAll(
+        (member, copy) ->
+            copy.newestComplete() != null && copy.newestComplete().name().equals(newest.name())
+                ? new ReplicaState(newest, copy.diverged(), copy.pinned(), copy.lastContactMs())
+                : copy);
+    return new DatasetCatalogue(epoch, liveMember, liveId, origin, next, all);
+  }
+
+  /**
+   * Returns a copy that records which generation a member holds and which one it is being offered.
+   */
+  DatasetCatalogue withReplicaReport(
+      String member,
+      @Nullable Generation newestComplete,
+      @Nullable Generation offered,
+      long nowMs) {
+    Generation known =
+        lineage()
+            .filter(
+                each -> newestComplete != null && each.snapshot().equals(newestComplete.snapshot()))
+            .findFirst()
+            .orElse(null);
+    SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
+    all.put(member, ReplicaState.notDiverged(known, offered, nowMs));
+    return new DatasetCatalogue(epoch, liveMember, liveId, origin, generations, all);
+  }
+
+  /**
+   * Returns a copy for a new leadership term of the member on which the dataset is already live.
+   */
+  DatasetCatalogue withEpoch(long inEpoch) {
+    return new DatasetCatalogue(inEpoch, liveMember, liveId, origin, generations, replicas);
+  }
+
+  /**
+   * Returns a copy in which the dataset is live on member {@code by}, starting from generation
+   * {@code from}. Later generations are dropped, and replicas that contain them are marked as
+   * diverged.
+   */
+  DatasetCatalogue afterTakeover(long inEpoch, String by, String id, Generation from, long nowMs) {
+    SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
+    all.put(
+        liveMember,
+        ReplicaState.notDiverged(from.isAfter(newest()) ? from : newest(), null, nowMs));
+    all.remove(by);
+    String text =
+        "went live from generation "
+            + from.name()
+            + ", which was "
+            + Math.max(0, nowMs - from.confirmedMs()) / 1000
+            + " s old";
+    if (newest().isAfter(from)) {
+      text +=
+          "; the newer generation "
+              + newest().name()
+              + " existed only on "
+              + Stream.concat(Stream.of(liveMember), replicas.keySet().stream())
+                  .filter(member -> !newest().isAfter(newestHeldBy(member)))
+                  .collect(Collectors.joining(", "));
+    }
+    all.replaceAll(
+        (member, copy) -> {
+          boolean ahead = copy.newestComplete() != null && copy.newestComplete().isAfter(from);
+          boolean needsLater = copy.pinned() != null && copy.pinned().isAfter(from);
+          return new ReplicaState(
+              copy.newestComplete(),
+              copy.diverged() || ahead,
+              (ahead && !copy.diverged()) || needsLater ? from : copy.pinned(),
+              copy.lastContactMs());
+        });
+    return new DatasetCatalogue(inEpoch, by, id, text, generations, all).withNewest(from);
+  }
+
+  /**
+   * Returns a copy without removed members, and without the generations that neither the retention
+   * policy nor a replica needs.
+   */
+  DatasetCatalogue afterRetention(DataConfig config, List<ClusterLink.Member> members, long nowMs) {
+    SortedMap<String, ReplicaState> all = new TreeMap<>();
+    Set<GenerationName> needed = new HashSet<>(Set.of(newest().name()));
+    for (ClusterLink.Member member : members) {
+      ReplicaState copy = replicas.get(member.name());
+      if (copy != null) {
+        long lastContactMs = member.reachable() ? nowMs : copy.lastContactMs();
+        all.put(
+            member.name(),
+            new ReplicaState(copy.newestComplete(), copy.diverged(), copy.pinned(), lastContactMs));
+        if (nowMs - lastContactMs <= config.absentMemberRetention().toMillis()) {
+          copy.incrementalBases().forEach(base -> needed.add(base.name()));
+        }
+      }
+    }
+    Set<GenerationName> wanted = config.retention().selectRetained(generations);
+    for (int i = generations.size() - 1;
+        i >= 0 && needed.size() < SnapshotRetention.MAX_GENERATIONS;
+        i--) {
+      if (wanted.contains(generations.get(i).name())) {
+        needed.add(generations.get(i).name());
+      }
+    }
+    return new DatasetCatalogue(
+        epoch,
+        liveMember,
+        liveId,
+        origin,
+        generations.stream().filter(each -> needed.contains(each.name())).toList(),
+        all);
+  }
+}

@@ -1,0 +1,108 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.UnsupportedEntryException;
+import java.io.DataInput;
+import java.io.IOException;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replicated catalogues of all datasets. A log entry is applied only if it belongs to the
+ * current epoch and was derived from the current catalogue (compare-and-set). Any thread may read
+ * the table.
+ *
+ * <pre>
+ * entry:    format u8 | set | digest of the catalogue before, or 0, i64 | catalogue
+ * snapshot: format u8 | n u8, (set | catalogue)[n]
+ * </pre>
+ */
+final class DatasetCatalogueTable {
+  /**
+   * The maximum number of datasets that were ever started. Datasets that are no longer configured
+   * stay in the table.
+   */
+  static final int MAX_DATASETS = 255;
+
+  private volatile SortedMap<String, DatasetCatalogue> sets = new TreeMap<>();
+
+  /** Returns a dataset's catalogue, or null if its replication has not been started. */
+  @Nullable DatasetCatalogue get(String set) {
+    return sets.get(set);
+  }
+
+  static byte[] encodeEntry(String set, @Nullable DatasetCatalogue before, DatasetCatalogue next) {
+    return DatasetCodec.encodeMessage(
+        out -> {
+          out.writeUTF(set);
+          out.writeLong(digestOf(before));
+          DatasetCodec.write(out, next);
+        });
+  }
+
+  Outcome apply(byte[] entry, long epoch) {
+    if (entry.length > 0 && (entry[0] & 0xFF) > DatasetCodec.FORMAT) {
+      throw new UnsupportedEntryException(
+          "a Raft log entry for a dataset has the unsupported format " + (entry[0] & 0xFF));
+    }
+    try {
+      DataInput in = DatasetCodec.openMessage(entry);
+      return compareAndSet(in.readUTF(), in.readLong(), DatasetCodec.readCatalogue(in), epoch);
+    } catch (IOException e) {
+      return Outcome.MALFORMED;
+    }
+  }
+
+  private Outcome compareAndSet(String set, long before, DatasetCatalogue next, long epoch) {
+    if (next.epoch() != epoch) {
+      return Outcome.STALE_EPOCH;
+    }
+    if (next.equals(get(set))) {
+      return Outcome.DUPLICATE;
+    }
+    SortedMap<String, DatasetCatalogue> all = new TreeMap<>(sets);
+    if (digestOf(all.put(set, next)) != before || all.size() > MAX_DATASETS) {
+      return Outcome.CONFLICT;
+    }
+    sets = all;
+    return Outcome.APPLIED;
+  }
+
+  byte[] snapshot() {
+    SortedMap<String, DatasetCatalogue> now = sets;
+    return DatasetCodec.encodeMessage(
+        out -> {
+          out.writeByte(now.size());
+          for (Map.Entry<String, DatasetCatalogue> set : now.entrySet()) {
+            out.writeUTF(set.getKey());
+            DatasetCodec.write(out, set.getValue());
+          }
+        });
+  }
+
+  void restore(byte[] snapshot) throws IOException {
+    DataInput in = DatasetCodec.openMessage(snapshot);
+    SortedMap<String, DatasetCatalogue> read = new TreeMap<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      read.put(in.readUTF(), DatasetCodec.readCatalogue(in));
+    }
+    sets = read;
+  }
+
+  long digest() {
+    return hash(snapshot());
+  }
+
+  private static long digestOf(@Nullable DatasetCatalogue catalogue) {
+    return catalogue == null
+        ? 0
+        : hash(DatasetCodec.encodeMessage(out -> DatasetCodec.write(out, catalogue)));
+  }
+
+  private static long hash(byte[] bytes) {
+    return UUID.nameUUIDFromBytes(bytes).getLeastSignificantBits();
+  }
+}

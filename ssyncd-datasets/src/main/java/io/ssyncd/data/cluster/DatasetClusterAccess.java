@@ -1,0 +1,156 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.stream.DatasetStreamClient;
+import io.ssyncd.data.stream.DatasetStreamServer;
+import io.ssyncd.data.stream.DatasetTls;
+import io.ssyncd.data.stream.TransferThrottle;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.session.Bytes;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Gives this member's datasets access to the Raft log and to the other members. Thread-safe. */
+final class DatasetClusterAccess {
+  private static final Logger log = LoggerFactory.getLogger(DatasetClusterAccess.class);
+
+  final DataConfig config;
+  final String self;
+  final ClusterLink link;
+  final TransferThrottle throttle;
+  private final LogConfig logConfig;
+  private final DatasetCatalogueTable table;
+  private final Optional<DatasetTls> tls;
+
+  DatasetClusterAccess(
+      DataConfig config, LogConfig logConfig, ClusterLink link, DatasetCatalogueTable table) {
+    this.config = config;
+    this.self = logConfig.member();
+    this.link = link;
+    this.throttle = new TransferThrottle(config.streams(), config.bytesPerSecond());
+    this.logConfig = logConfig;
+    this.table = table;
+    this.tls =
+        logConfig
+            .tls()
+            .map(files -> new DatasetTls(files, new MemberName(logConfig.cluster(), self)));
+  }
+
+  long epoch() {
+    return link.table().epoch();
+  }
+
+  /**
+   * Returns a dataset's catalogue as of the last applied log entry, or null if its replication has
+   * not been started.
+   */
+  @Nullable DatasetCatalogue catalogue(String set) {
+    return table.get(set);
+  }
+
+  DatasetCatalogue requireCatalogue(String set) throws DatasetException {
+    DatasetCatalogue catalogue = table.get(set);
+    if (catalogue == null) {
+      throw DatasetException.refused(
+          "dataset "
+              + set
+              + " has not been started. Run ssyncdctl data start "
+              + set
+              + " on the member that has the data");
+    }
+    return catalogue;
+  }
+
+  /**
+   * Waits until all committed log entries are applied, so that the disk is never changed on the
+   * basis of a stale catalogue (Raft paper, section 8).
+   */
+  void awaitReadBarrier() throws IOException {
+    BlockingWaits.awaitResult(link.barrier());
+  }
+
+  void commit(String set, @Nullable DatasetCatalogue before, DatasetCatalogue next)
+      throws IOException {
+    Outcome outcome =
+        BlockingWaits.awaitResult(
+                link.propose(Bytes.of(DatasetCatalogueTable.encodeEntry(set, before, next))))
+            .outcome();
+    if (outcome == Outcome.STALE_EPOCH) {
+      throw new IOException(
+          "The leader changed before the cluster had recorded the state of "
+              + set
+              + ". Try again.");
+    }
+    if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
+      throw new IOException(
+          "the dataset's state could not be committed to the Raft log: " + outcome);
+    }
+  }
+
+  /** Returns all members except witnesses. This member is included. */
+  List<ClusterLink.Member> balancers() {
+    return link.members().stream().filter(each -> !each.witness()).toList();
+  }
+
+  boolean isReachable(String name) {
+    return balancers().stream().anyMatch(each -> each.name().equals(name) && each.reachable());
+  }
+
+  Optional<DatasetMemberStatus> memberStatus(String of) {
+    return Optional.ofNullable(link.notices().get(of)).flatMap(DatasetMemberStatus::decode);
+  }
+
+  DatasetStreamClient connect(String to) throws IOException {
+    String host =
+        link.host(to).orElseThrow(() -> new IOException(to + " is not a member of the cluster"));
+    int port = memberStatus(to).map(DatasetMemberStatus::port).orElse(config.port());
+    return new DatasetStreamClient(
+        to,
+        new InetSocketAddress(logConfig.self().host(), 0),
+        new InetSocketAddress(host, port),
+        tls());
+  }
+
+  DatasetStreamServer listen(DatasetStreamServer.Handler handler) throws IOException {
+    return new DatasetStreamServer(
+        new InetSocketAddress(logConfig.self().host(), config.port()),
+        tls(),
+        this::isAllowedAddress,
+        handler);
+  }
+
+  private DatasetTls tls() throws DatasetException {
+    return tls.orElseThrow(
+        () ->
+            DatasetException.refused(
+                "datasets require TLS between members. Configure cluster.tls"));
+  }
+
+  private boolean isAllowedAddress(InetAddress address) {
+    return logConfig.allow().stream().anyMatch(range -> range.contains(address))
+        || balancers().stream()
+            .flatMap(each -> link.host(each.name()).stream())
+            .anyMatch(host -> resolvesTo(host, address));
+  }
+
+  private static boolean resolvesTo(String host, InetAddress address) {
+    try {
+      return Arrays.asList(InetAddress.getAllByName(host)).contains(address);
+    } catch (UnknownHostException e) {
+      log.debug("Cannot resolve the host name {}.", host, e);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,220 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.Datasets;
+import io.ssyncd.data.Generation;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.WriteOrder;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects a member's dataset replication to the Raft log as an additional state machine. A witness
+ * stores only the dataset catalogues, and no data.
+ */
+public final class DatasetClusterService implements ClusterService, Datasets {
+  /** Identifies this service's entries in the Raft log. See {@link ClusterService#code}. */
+  public static final int CODE = 129;
+
+  private final DataConfig config;
+  private final LogConfig logConfig;
+  private final Function<Dataset, DatasetDriver> drivers;
+  private final DatasetApplications writers;
+  private final DatasetCatalogueTable table = new DatasetCatalogueTable();
+  private volatile @Nullable DatasetSupervisor sets;
+
+  private interface IoTask {
+    void run() throws IOException;
+  }
+
+  /** Creates the service. Replication begins when the member starts. */
+  public DatasetClusterService(
+      DataConfig config,
+      LogConfig logConfig,
+      Function<Dataset, DatasetDriver> drivers,
+      DatasetApplications writers) {
+    this.config = config;
+    this.logConfig = logConfig;
+    this.drivers = drivers;
+    this.writers = writers;
+  }
+
+  private DatasetSupervisor requireStarted() {
+    return Objects.requireNonNull(sets, "dataset replication has not started yet");
+  }
+
+  @Override
+  public int code() {
+    return CODE;
+  }
+
+  @Override
+  public void start(ClusterLink link) {
+    sets =
+        new DatasetSupervisor(
+            new DatasetClusterAccess(config, logConfig, link, table),
+            logConfig.self().witness() ? List.of() : config.sets(),
+            drivers,
+            writers);
+    requireStarted().start();
+  }
+
+  @Override
+  public Generation start(String set, boolean force) throws IOException {
+    return BlockingWaits.awaitResult(requireStarted().requireWorker(set).startReplication(force));
+  }
+
+  @Override
+  public Generation snapshot(String set) throws IOException {
+    return requireStarted().snapshot(set).newest();
+  }
+
+  @Override
+  public Generation pull(String set) throws IOException {
+    return BlockingWaits.awaitResult(requireStarted().requireWorker(set).pull());
+  }
+
+  @Override
+  public List<String> drop(String name, boolean dryRun) throws IOException {
+    for (DatasetWorker loop : requireStarted().loops.values()) {
+      if (loop.diskStatus().preservedCopies().contains(name)) {
+        return BlockingWaits.awaitResult(loop.drop(name, dryRun));
+      }
+    }
+    throw DatasetException.refused(
+        "no preserved copy has that name on "
+            + logConfig.member()
+            + ". A member that has preserved copies shows the warning data-aside. Run ssyncdctl"
+            + " data on that member to list them");
+  }
+
+  @Override
+  public List<DatasetStatus> status() {
+    return requireStarted().view.names().stream().map(requireStarted().view::status).toList();
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return requireStarted().warnings();
+  }
+
+  @Override
+  public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence) {
+    return CompletableFuture.allOf(
+        requireStarted().loops.values().stream()
+            .map(loop -> loop.onPromoted(epoch, fence))
+            .toArray(CompletableFuture[]::new));
+  }
+
+  @Override
+  public Map<String, Readiness> readiness() {
+    DatasetSupervisor host = sets;
+    Map<String, Readiness> subjects = new TreeMap<>();
+    if (host == null || logConfig.self().witness()) {
+      return subjects;
+    }
+    for (String set : host.view.names()) {
+      DatasetCatalogue catalogue = table.get(set);
+      DatasetWorker loop = host.loops.get(set);
+      if (catalogue != null) {
+        subjects.put(
+            "dataset " + set,
+            loop == null
+                ? Readiness.unavailable("the dataset is missing from data.sets on this member")
+                : loop.readiness(catalogue, host.view.isIncomplete(set, catalogue)));
+      }
+    }
+    return subjects;
+  }
+
+  @Override
+  public long lag(String of) {
+    return requireStarted().view.names().stream()
+        .flatMap(set -> requireStarted().catalogue(set).stream())
+        .mapToLong(
+            now ->
+                now.generations().stream()
+                    .filter(each -> each.isAfter(now.newestHeldBy(of)))
+                    .count())
+        .sum();
+  }
+
+  @Override
+  public CompletionStage<Void> beforeTransfer(String successor) {
+    return runInBackground(() -> requireStarted().prepareSuccessor(successor));
+  }
+
+  @Override
+  public CompletionStage<Void> afterTransfer(String successor) {
+    return runInBackground(() -> requireStarted().awaitLive(successor));
+  }
+
+  private static CompletionStage<Void> runInBackground(IoTask step) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    Threads.startDaemon(
+        "data",
+        () -> {
+          try {
+            step.run();
+            done.complete(null);
+          } catch (IOException | RuntimeException e) {
+            done.completeExceptionally(
+                new LogUnavailableException(String.valueOf(e.getMessage()), e));
+          }
+        });
+    return done;
+  }
+
+  @Override
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    return CompletableFuture.failedFuture(
+        new IOException("dataset requests must be sent to data.port, not to the cluster port"));
+  }
+
+  @Override
+  public Outcome apply(long index, byte[] entry) {
+    return table.apply(entry, requireStarted().cluster.epoch());
+  }
+
+  @Override
+  public long stateDigest() {
+    return table.digest();
+  }
+
+  @Override
+  public void writeSnapshot(OutputStream to) throws IOException {
+    to.write(table.snapshot());
+  }
+
+  @Override
+  public void readSnapshot(InputStream from) throws IOException {
+    table.restore(from.readAllBytes());
+  }
+
+  @Override
+  public void close() {
+    Optional.ofNullable(sets).ifPresent(DatasetSupervisor::close);
+  }
+}

@@ -1,0 +1,178 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.SnapshotOffer;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInput;
+import java.io.DataInputStream;
+import java.io.DataOutput;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serialises dataset catalogues and snapshot offers. Strings are encoded by {@link
+ * DataOutput#writeUTF}.
+ *
+ * <pre>
+ * catalogue:  epoch i64 | live | liveId | origin | n u8, generation[n] | n u8, copy[n]
+ * copy:       member | holds? | diverged u8 | needs? | seenMs i64
+ * generation: epoch i64 | number i64 | id | digest i64 | takenMs i64 | currentMs i64 | written i64
+ * x?:         0 u8, or 1 u8 | x
+ * parts:      n u16, (path | id | n u16, base[n] | n u8, (property | value)[n])[n]
+ * </pre>
+ */
+final class DatasetCodec {
+  /**
+   * The format version, which is the first byte of log entries, Raft snapshots, requests and member
+   * status messages.
+   */
+  static final int FORMAT = 1;
+
+  private DatasetCodec() {}
+
+  /** Writes the fields of a message after its format byte. */
+  interface FieldWriter {
+    void write(DataOutput out) throws IOException;
+  }
+
+  static byte[] encodeMessage(FieldWriter fields) {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    bytes.write(FORMAT);
+    try {
+      fields.write(new DataOutputStream(bytes));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // Writing to memory cannot fail.
+    }
+    return bytes.toByteArray();
+  }
+
+  static DataInput openMessage(byte[] message) throws IOException {
+    DataInput in = new DataInputStream(new ByteArrayInputStream(message));
+    int format = in.readUnsignedByte();
+    if (format != FORMAT) {
+      throw new IOException(
+          "the dataset state has format "
+              + format
+              + ", but this release reads only format "
+              + FORMAT);
+    }
+    return in;
+  }
+
+  static void write(DataOutput out, DatasetCatalogue catalogue) throws IOException {
+    out.writeLong(catalogue.epoch());
+    out.writeUTF(catalogue.liveMember());
+    out.writeUTF(catalogue.liveId());
+    out.writeUTF(catalogue.origin());
+    out.writeByte(catalogue.generations().size());
+    for (Generation generation : catalogue.generations()) {
+      write(out, generation);
+    }
+    out.writeByte(catalogue.replicas().size());
+    for (Map.Entry<String, DatasetCatalogue.ReplicaState> copy : catalogue.replicas().entrySet()) {
+      out.writeUTF(copy.getKey());
+      writeOptional(out, copy.getValue().newestComplete());
+      out.writeBoolean(copy.getValue().diverged());
+      writeOptional(out, copy.getValue().pinned());
+      out.writeLong(copy.getValue().lastContactMs());
+    }
+  }
+
+  static void write(DataOutput out, Generation generation) throws IOException {
+    out.writeLong(generation.name().epoch());
+    out.writeLong(generation.name().number());
+    out.writeUTF(generation.snapshot().id());
+    out.writeLong(generation.snapshot().digest());
+    out.writeLong(generation.takenMs());
+    out.writeLong(generation.confirmedMs());
+    out.writeLong(generation.totalWrittenBytes());
+  }
+
+  static void write(DataOutput out, List<SnapshotOffer.Part> parts) throws IOException {
+    out.writeShort(parts.size());
+    for (SnapshotOffer.Part part : parts) {
+      out.writeUTF(part.path());
+      out.writeUTF(part.id());
+      out.writeShort(part.bases().size());
+      for (String base : part.bases()) {
+        out.writeUTF(base);
+      }
+      out.writeByte(part.properties().size());
+      for (Map.Entry<String, String> property : part.properties().entrySet()) {
+        out.writeUTF(property.getKey());
+        out.writeUTF(property.getValue());
+      }
+    }
+  }
+
+  static void writeOptional(DataOutput out, @Nullable Generation generation) throws IOException {
+    out.writeBoolean(generation != null);
+    if (generation != null) {
+      write(out, generation);
+    }
+  }
+
+  static DatasetCatalogue readCatalogue(DataInput in) throws IOException {
+    long epoch = in.readLong();
+    String live = in.readUTF();
+    String liveId = in.readUTF();
+    String origin = in.readUTF();
+    List<Generation> generations = new ArrayList<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      generations.add(readGeneration(in));
+    }
+    if (generations.isEmpty()) {
+      throw new IOException("the dataset state is corrupt: it lists no generation (snapshot)");
+    }
+    SortedMap<String, DatasetCatalogue.ReplicaState> copies = new TreeMap<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      copies.put(
+          in.readUTF(),
+          new DatasetCatalogue.ReplicaState(
+              readOptionalGeneration(in),
+              in.readBoolean(),
+              readOptionalGeneration(in),
+              in.readLong()));
+    }
+    return new DatasetCatalogue(epoch, live, liveId, origin, generations, copies);
+  }
+
+  static Generation readGeneration(DataInput in) throws IOException {
+    GenerationName name = new GenerationName(in.readLong(), in.readLong());
+    return new Generation(
+        new DatasetSnapshot(name, in.readUTF(), in.readLong()),
+        in.readLong(),
+        in.readLong(),
+        in.readLong());
+  }
+
+  static @Nullable Generation readOptionalGeneration(DataInput in) throws IOException {
+    return in.readBoolean() ? readGeneration(in) : null;
+  }
+
+  static List<SnapshotOffer.Part> readParts(DataInput in) throws IOException {
+    List<SnapshotOffer.Part> parts = new ArrayList<>();
+    for (int left = in.readUnsignedShort(); left > 0; left--) {
+      SnapshotOffer.Part part =
+          new SnapshotOffer.Part(in.readUTF(), in.readUTF(), new ArrayList<>(), new TreeMap<>());
+      for (int bases = in.readUnsignedShort(); bases > 0; bases--) {
+        part.bases().add(in.readUTF());
+      }
+      for (int properties = in.readUnsignedByte(); properties > 0; properties--) {
+        part.properties().put(in.readUTF(), in.readUTF());
+      }
+      parts.add(part);
+    }
+    return parts;
+  }
+}

@@ -1,0 +1,268 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.DatasetStatus.State;
+import io.ssyncd.data.Generation;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/**
+ * Builds dataset status and warnings from the Raft log, the members' status messages and the local
+ * workers.
+ */
+record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker> loops) {
+  private static final Duration ADVANCE_WARNING = Duration.ofDays(1);
+  private static final int MAX_NAMED = 5;
+
+  /** Returns the names of the datasets on this member and on all reachable balancers. */
+  SortedSet<String> names() {
+    SortedSet<String> names = new TreeSet<>();
+    cluster.config.sets().forEach(set -> names.add(set.name()));
+    cluster.balancers().stream()
+        .filter(ClusterLink.Member::reachable)
+        .flatMap(each -> cluster.memberStatus(each.name()).stream())
+        .forEach(notice -> names.addAll(notice.sets().keySet()));
+    return names;
+  }
+
+  /** Returns whether the dataset is live on the current leader. */
+  boolean isServing(String set) {
+    DatasetCatalogue catalogue = cluster.catalogue(set);
+    return catalogue != null
+        && catalogue.epoch() == cluster.epoch()
+        && cluster.isReachable(catalogue.liveMember())
+        && state(catalogue.liveMember(), set).filter(DatasetMemberStatus.State::live).isPresent();
+  }
+
+  /** Returns whether the live dataset has nested mounts or subvolumes that are not replicated. */
+  boolean isIncomplete(String set, DatasetCatalogue catalogue) {
+    return cluster.isReachable(catalogue.liveMember())
+        && state(catalogue.liveMember(), set)
+            .filter(DatasetMemberStatus.State::incomplete)
+            .isPresent();
+  }
+
+  DatasetStatus status(String set) {
+    Optional<DatasetCatalogue> catalogue = Optional.ofNullable(cluster.catalogue(set));
+    Optional<DatasetWorker> loop = Optional.ofNullable(loops.get(set));
+    return new DatasetStatus(
+        set,
+        catalogue.map(DatasetCatalogue::liveMember).orElse(null),
+        isServing(set),
+        cluster.balancers().stream()
+            .filter(ClusterLink.Member::reachable)
+            .map(ClusterLink.Member::name)
+            .filter(
+                member -> state(member, set).filter(DatasetMemberStatus.State::failing).isPresent())
+            .toList(),
+        catalogue.map(DatasetCatalogue::origin).orElse(""),
+        catalogue.map(DatasetCatalogue::generations).orElse(List.of()),
+        catalogue.map(its -> replicaStatuses(set, its)).orElse(List.of()),
+        diskStatus(set).preservedCopies(),
+        diskStatus(set).freeBytes(),
+        loop.map(its -> its.follower.pulledBytes.sum()).orElse(0L),
+        loop.map(its -> its.failures.sum()).orElse(0L));
+  }
+
+  private List<DatasetStatus.Replica> replicaStatuses(String set, DatasetCatalogue catalogue) {
+    return cluster.balancers().stream()
+        .filter(member -> !member.name().equals(catalogue.liveMember()))
+        .map(member -> replicaStatus(set, catalogue, member))
+        .toList();
+  }
+
+  private DatasetStatus.Replica replicaStatus(
+      String set, DatasetCatalogue catalogue, ClusterLink.Member member) {
+    DatasetCatalogue.ReplicaState copy = catalogue.replicas().get(member.name());
+    Generation newest = catalogue.newest();
+    boolean lost = state(member.name(), set).filter(DatasetMemberStatus.State::empty).isPresent();
+    if (copy == null || copy.newestComplete() == null || lost) {
+      return new DatasetStatus.Replica(
+          member.name(), member.reachable(), State.NONE, null, null, newest.totalWrittenBytes());
+    }
+    Generation holds = copy.newestComplete();
+    Generation common = copy.incrementalBases().findFirst().orElse(holds);
+    return new DatasetStatus.Replica(
+        member.name(),
+        member.reachable(),
+        copy.diverged() ? State.DIVERGED : newest.isAfter(holds) ? State.BEHIND : State.SAME,
+        holds.name(),
+        elapsedSince(common.confirmedMs()),
+        Math.max(0, newest.totalWrittenBytes() - common.totalWrittenBytes()));
+  }
+
+  List<Warning> warnings(String set) {
+    List<Warning> all = new ArrayList<>(localWarnings(set));
+    for (ClusterLink.Member member : cluster.balancers()) {
+      if (member.reachable() && state(member.name(), set).isEmpty()) {
+        all.add(
+            WarningCatalogue.DATA_DIFFER.with(
+                member.name() + " does not have dataset " + set + " in data.sets",
+                WarningField.MEMBER.withValue(member.name())));
+      } else if (member.reachable()
+          && !member.self()
+          && state(member.name(), set).filter(DatasetMemberStatus.State::failing).isPresent()) {
+        all.add(
+            WarningCatalogue.DATA_BEHIND.with(
+                "dataset "
+                    + set
+                    + ": replication is failing on "
+                    + member.name()
+                    + ". Run ssyncdctl status on that member to see the cause",
+                WarningField.MEMBER.withValue(member.name())));
+      }
+    }
+    DatasetCatalogue catalogue = cluster.catalogue(set);
+    if (catalogue == null) {
+      all.add(
+          WarningCatalogue.DATA_NOT_STARTED.with(
+              "dataset " + set + " has not been started, so none of its data is replicated"));
+      return all;
+    }
+    if (!isServing(set)) {
+      all.add(
+          WarningCatalogue.DATA_NOT_LIVE.with(
+              "dataset "
+                  + set
+                  + " is not live (writable) on the leader. It was last live on "
+                  + catalogue.liveMember()));
+    }
+    replicaStatuses(set, catalogue)
+        .forEach(copy -> all.addAll(replicaWarnings(set, catalogue, copy)));
+    return all;
+  }
+
+  private List<Warning> replicaWarnings(
+      String set, DatasetCatalogue catalogue, DatasetStatus.Replica copy) {
+    Duration age = copy.age();
+    DatasetCatalogue.ReplicaState known = catalogue.replicas().get(copy.member());
+    if (age == null || known == null) {
+      return List.of(
+          WarningCatalogue.DATA_BEHIND.with(
+              "dataset " + set + ": " + copy.member() + " has no complete replica",
+              WarningField.MEMBER.withValue(copy.member())));
+    }
+    List<Warning> all = new ArrayList<>();
+    if (age.compareTo(cluster.config.snapshotInterval().multipliedBy(3).plusMinutes(1)) > 0) {
+      all.add(
+          WarningCatalogue.DATA_BEHIND.with(
+              "dataset "
+                  + set
+                  + ": the replica on "
+                  + copy.member()
+                  + " is "
+                  + age.toMinutes()
+                  + " min old",
+              WarningField.MEMBER.withValue(copy.member())));
+    }
+    Duration left =
+        cluster.config.absentMemberRetention().minus(elapsedSince(known.lastContactMs()));
+    if (!copy.reachable()
+        && left.compareTo(ADVANCE_WARNING) < 0
+        && !diskStatus(set).supportsBookmarks()) {
+      all.add(
+          WarningCatalogue.DATA_AWAY.with(
+              "dataset "
+                  + set
+                  + ": "
+                  + copy.member()
+                  + " is unreachable and may need a full copy "
+                  + (left.isNegative()
+                      ? "when it returns"
+                      : "unless it returns within " + left.toMinutes() + " min"),
+              WarningField.MEMBER.withValue(copy.member())));
+    }
+    return all;
+  }
+
+  private List<Warning> localWarnings(String set) {
+    List<Warning> all = new ArrayList<>();
+    Optional.ofNullable(loops.get(set))
+        .map(DatasetWorker::failure)
+        .ifPresent(failure -> all.add(warning(set, failure)));
+    DatasetDriver.DiskStatus facts = diskStatus(set);
+    if (!facts.preservedCopies().isEmpty()) {
+      all.add(
+          WarningCatalogue.DATA_ASIDE.with(
+              "dataset "
+                  + set
+                  + ": this member kept copies of local data that may be missing from the leader's"
+                  + " dataset. The preserved copies are in data.sets."
+                  + set
+                  + ".copies: "
+                  + String.join(", ", facts.preservedCopies())));
+    }
+    if (!facts.unreplicated().isEmpty()) {
+      all.add(
+          WarningCatalogue.DATA_NESTED.with(
+              "dataset "
+                  + set
+                  + ": these nested subvolumes or mounts are not replicated: "
+                  + joinFirstNames(facts.unreplicated())));
+    }
+    DatasetCatalogue catalogue = cluster.catalogue(set);
+    if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
+      if (!facts.strayPaths().isEmpty()) {
+        all.add(
+            WarningCatalogue.DATA_STRAY.with(
+                "dataset "
+                    + set
+                    + ": this standby has local files at "
+                    + joinFirstNames(facts.strayPaths())
+                    + ". They are not replicated, and if this member takes over, ssyncd will move"
+                    + " them out of the way into a preserved copy."));
+      }
+      if (!facts.obstacles().isEmpty()) {
+        all.add(
+            WarningCatalogue.DATA_FAILED.with(
+                "dataset "
+                    + set
+                    + " would fail to go live (become writable) on this member: "
+                    + joinFirstNames(facts.obstacles())));
+      }
+    }
+    return all;
+  }
+
+  private static String joinFirstNames(List<String> all) {
+    int shown = Math.min(all.size(), MAX_NAMED);
+    return String.join(", ", all.subList(0, shown))
+        + (shown < all.size() ? " and " + (all.size() - shown) + " more" : "");
+  }
+
+  private static Warning warning(String set, Exception failure) {
+    String text = "dataset " + set + ": " + failure.getMessage();
+    return switch (DatasetException.reasonOf(failure)) {
+      case FULL -> WarningCatalogue.DATA_FULL.with(text);
+      case BUSY -> WarningCatalogue.DATA_BUSY.with(text);
+      default -> WarningCatalogue.DATA_FAILED.with(text);
+    };
+  }
+
+  private DatasetDriver.DiskStatus diskStatus(String set) {
+    return Optional.ofNullable(loops.get(set))
+        .map(DatasetWorker::diskStatus)
+        .orElse(DatasetDriver.DiskStatus.UNKNOWN);
+  }
+
+  private Optional<DatasetMemberStatus.State> state(String member, String set) {
+    return member.equals(cluster.self)
+        ? Optional.ofNullable(loops.get(set)).map(DatasetWorker::state)
+        : cluster.memberStatus(member).map(notice -> notice.sets().get(set));
+  }
+
+  private static Duration elapsedSince(long ms) {
+    return Duration.ofMillis(Math.max(0, System.currentTimeMillis() - ms));
+  }
+}

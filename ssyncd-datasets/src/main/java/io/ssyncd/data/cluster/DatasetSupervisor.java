@@ -1,0 +1,282 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.stream.DatasetStreamServer;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningSubjects;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the datasets of a started member: owns their worker threads and the transfer port, and
+ * publishes their status to the other members. Thread-safe.
+ */
+final class DatasetSupervisor {
+  private static final Logger log = LoggerFactory.getLogger(DatasetSupervisor.class);
+  private static final long TICK_MS = 100;
+
+  /**
+   * The timeout for each of the two phases of a planned handover: the successor's catch-up, and its
+   * going live.
+   */
+  private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(60);
+
+  /** How long a stopping daemon waits for the next leader's first request. */
+  private static final Duration ELECTION_WAIT = Duration.ofSeconds(15);
+
+  final DatasetClusterAccess cluster;
+  final DatasetStatusView view;
+  final SortedMap<String, DatasetWorker> loops = new TreeMap<>();
+  private final ScheduledExecutorService ticks =
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("data"));
+  private final Map<String, List<Object>> lastObservedState = new HashMap<>();
+  private volatile @Nullable DatasetStreamServer server;
+  private volatile @Nullable Warning listenFailure;
+  private volatile long successorSeenNanos = System.nanoTime() - ELECTION_WAIT.toNanos();
+
+  DatasetSupervisor(
+      DatasetClusterAccess cluster,
+      List<Dataset> held,
+      Function<Dataset, DatasetDriver> drivers,
+      DatasetApplications writers) {
+    this.cluster = cluster;
+    this.view = new DatasetStatusView(cluster, loops);
+    held.forEach(
+        set ->
+            loops.put(
+                set.name(),
+                new DatasetWorker(
+                    cluster,
+                    new LocalDataset(set.name(), drivers.apply(set), cluster.config),
+                    writers)));
+  }
+
+  void start() {
+    if (!loops.isEmpty()) {
+      loops.values().forEach(DatasetWorker::startThread);
+      var unused = ticks.scheduleWithFixedDelay(this::tick, 0, TICK_MS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void tick() {
+    try {
+      long epoch = cluster.epoch();
+      SortedMap<String, DatasetMemberStatus.State> states = new TreeMap<>();
+      loops.forEach(
+          (name, loop) -> {
+            loop.follower.cancelOlderThan(epoch);
+            states.put(name, loop.state());
+            if (view.isServing(name)) {
+              loop.clearGoLiveFailure();
+            }
+            wakeIfChanged(name, loop, epoch);
+          });
+      cluster.link.publish(new DatasetMemberStatus(cluster.config.port(), states).encode());
+      ensureListening();
+      if (cluster.balancers().stream().anyMatch(each -> !each.self() && each.reachable())) {
+        successorSeenNanos = System.nanoTime();
+      }
+    } catch (RuntimeException e) {
+      log.error("Unexpected error in dataset replication.", e);
+    }
+  }
+
+  /**
+   * Wakes a dataset's worker if the epoch or the list of generations has changed. Replica reports
+   * and this member's own commits do not wake it.
+   */
+  private void wakeIfChanged(String name, DatasetWorker loop, long epoch) {
+    DatasetCatalogue now = cluster.catalogue(name);
+    if (now != null) {
+      List<Object> observedState =
+          now.liveMember().equals(cluster.self)
+              ? List.of(epoch)
+              : List.of(
+                  epoch, now.epoch(), now.generations().stream().map(Generation::name).toList());
+      if (!observedState.equals(lastObservedState.put(name, observedState))) {
+        loop.wake();
+      }
+    }
+  }
+
+  private synchronized void ensureListening() {
+    DatasetStreamServer now = server;
+    try {
+      if (now != null && !now.isClosed()) {
+        now.closeStalledConnections();
+      } else if (!ticks.isShutdown()) {
+        server = cluster.listen(new DatasetRequestHandler(cluster, loops));
+        listenFailure = null;
+      }
+    } catch (IOException e) {
+      listenFailure =
+          WarningCatalogue.DATA_PORT.with(
+              "other members cannot pull datasets from this member, because it cannot listen on"
+                  + " data.port "
+                  + cluster.config.port()
+                  + ": "
+                  + e.getMessage());
+    }
+  }
+
+  List<Warning> warnings() {
+    return Stream.concat(
+            Stream.ofNullable(listenFailure),
+            view.names().stream()
+                .flatMap(
+                    set ->
+                        view.warnings(set).stream()
+                            .map(
+                                each ->
+                                    WarningField.SUBJECT.addTo(
+                                        each, WarningSubjects.ofDataset(set)))))
+        .toList();
+  }
+
+  DatasetWorker requireWorker(String set) throws DatasetException {
+    DatasetWorker loop = loops.get(set);
+    if (loop == null) {
+      throw DatasetException.refused(
+          cluster.self
+              + " has no dataset with that name. Configured datasets: "
+              + (loops.isEmpty() ? "none" : String.join(", ", loops.keySet())));
+    }
+    return loop;
+  }
+
+  DatasetSnapshotResponse snapshot(String set) throws IOException {
+    DatasetWorker loop = requireWorker(set);
+    cluster.awaitReadBarrier();
+    String live = cluster.requireCatalogue(set).liveMember();
+    if (live.equals(cluster.self)) {
+      return BlockingWaits.awaitResult(loop.snapshot());
+    }
+    try (RemoteDatasetClient remote =
+        new RemoteDatasetClient(cluster, live, set, cluster.throttle, new LongAdder())) {
+      return remote.requestSnapshot();
+    }
+  }
+
+  /**
+   * Lets the successor catch up while the datasets are still live on this member, so that little
+   * data remains to transfer during the handover.
+   */
+  void prepareSuccessor(String successor) throws IOException {
+    long began = System.nanoTime();
+    for (String set : loops.keySet().stream().filter(view::isServing).toList()) {
+      boolean knownIncomplete = view.isIncomplete(set, cluster.requireCatalogue(set));
+      try {
+        // Cancel the handover if the snapshot reveals a new unreplicated mount or subvolume,
+        // because the successor's readiness was checked without that knowledge.
+        if (snapshot(set).incomplete() && !knownIncomplete) {
+          throw DatasetException.refused(
+              "The handover was cancelled, because dataset "
+                  + set
+                  + " has a new mount or subvolume that is not replicated. See the warning"
+                  + " data-nested in ssyncdctl status on the leader.");
+        }
+        cluster.awaitReadBarrier();
+      } catch (IOException e) {
+        if (DatasetException.reasonOf(e) == DatasetException.Reason.REFUSED) {
+          throw e;
+        }
+        // Continue with the handover, because a failing disk is a good reason to move leadership
+        // away.
+        log.warn(
+            "Dataset {}: could not take a snapshot before the handover: {}", set, e.getMessage());
+      }
+      Generation last = cluster.requireCatalogue(set).newest();
+      if (!BlockingWaits.pollUntil(
+          () ->
+              catalogue(set).filter(now -> !last.isAfter(now.newestHeldBy(successor))).isPresent(),
+          HANDOVER_TIMEOUT.minusNanos(System.nanoTime() - began))) {
+        throw new IOException(
+            successor
+                + " has not received snapshot "
+                + last.name()
+                + " of dataset "
+                + set
+                + " yet, so the handover was cancelled. See ssyncdctl data");
+      }
+    }
+  }
+
+  void awaitLive(String successor) throws IOException {
+    Predicate<String> live =
+        set ->
+            catalogue(set)
+                .map(now -> now.liveMember().equals(successor) && view.isServing(set))
+                .orElse(true);
+    if (!BlockingWaits.pollUntil(() -> loops.keySet().stream().allMatch(live), HANDOVER_TIMEOUT)) {
+      throw new IOException(
+          "leadership was handed to "
+              + successor
+              + ", but not all datasets are live (writable) on that member yet. See ssyncdctl"
+              + " data");
+    }
+  }
+
+  Optional<DatasetCatalogue> catalogue(String set) {
+    return Optional.ofNullable(cluster.catalogue(set));
+  }
+
+  /**
+   * Stops all datasets after Raft has stopped. The transfer port stays open until the next leader
+   * has pulled the datasets that were live here, or a timeout expires.
+   */
+  void close() {
+    loops.values().forEach(DatasetWorker::stopCycles);
+    DatasetStreamServer port = server;
+    try {
+      if (port != null && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
+        long began = System.nanoTime();
+        BooleanSupplier allReleased =
+            () -> loops.values().stream().noneMatch(DatasetWorker::awaitsReleaseRequest);
+        if (!BlockingWaits.pollUntil(
+                () ->
+                    (allReleased.getAsBoolean()
+                            || System.nanoTime() - began > ELECTION_WAIT.toNanos())
+                        && port.isIdle(),
+                HANDOVER_TIMEOUT)
+            || !allReleased.getAsBoolean()) {
+          log.warn(
+              "No new leader pulled the final snapshots of the datasets before shutdown. The"
+                  + " latest writes may exist only on this member.");
+        }
+      }
+    } catch (InterruptedIOException e) {
+      log.warn(
+          "Stopped waiting for the next leader to pull the final snapshots of the datasets.", e);
+    }
+    synchronized (this) {
+      ticks.shutdownNow();
+      Optional.ofNullable(server).ifPresent(DatasetStreamServer::close);
+    }
+    loops.values().forEach(DatasetWorker::close);
+  }
+}

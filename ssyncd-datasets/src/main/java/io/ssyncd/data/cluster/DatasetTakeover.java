@@ -1,0 +1,173 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.stream.TransferThrottle;
+import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Pulls the newest reachable generation of a dataset to a new leader, and commits that the dataset
+ * is live there. One instance covers all attempts of one failover.
+ */
+final class DatasetTakeover {
+  private static final Logger log = LoggerFactory.getLogger(DatasetTakeover.class);
+
+  /** How long a failing pull is retried while the source member is still reachable through Raft. */
+  private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final Duration RETRY_DELAY = Duration.ofMillis(500);
+
+  private final DatasetClusterAccess cluster;
+  private final LocalDataset local;
+  private final DatasetReplicaUpdater follower;
+  private final DatasetCatalogue catalogue;
+
+  /**
+   * A separate throttle, so that a dataset that is live nowhere does not wait behind another
+   * dataset's full copy.
+   */
+  private final TransferThrottle throttle;
+
+  private long epoch;
+  private boolean yieldedOnce;
+  private @Nullable Generation newestLocal;
+
+  private interface OfferRequest {
+    Optional<OfferedGeneration> send(RemoteDatasetClient of) throws IOException;
+  }
+
+  DatasetTakeover(
+      DatasetClusterAccess cluster,
+      LocalDataset local,
+      DatasetReplicaUpdater follower,
+      DatasetCatalogue catalogue) {
+    this.cluster = cluster;
+    this.local = local;
+    this.follower = follower;
+    this.catalogue = catalogue;
+    this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
+  }
+
+  boolean startsFrom(DatasetCatalogue present) {
+    return catalogue.equals(present);
+  }
+
+  /**
+   * Performs the takeover and returns the new catalogue. The catalogue is committed before the
+   * dataset goes live, so a deposed leader cannot go live.
+   */
+  DatasetCatalogue run(long inEpoch) throws IOException {
+    epoch = inEpoch;
+    boolean wasHere = catalogue.liveMember().equals(cluster.self);
+    DatasetCatalogue next;
+    if (wasHere && local.hasLiveDataset(catalogue)) {
+      next = catalogue.withEpoch(epoch);
+    } else {
+      Generation from = fetchNewestGeneration(wasHere);
+      next =
+          catalogue.afterTakeover(
+              epoch,
+              cluster.self,
+              local.prepare(from, catalogue),
+              from,
+              System.currentTimeMillis());
+    }
+    cluster.commit(local.name, catalogue, next);
+    local.disk.goLive(epoch);
+    return next;
+  }
+
+  private Generation fetchNewestGeneration(boolean wasHere) throws IOException {
+    local.vacateLiveLocation(catalogue);
+    local.rewindToCommonAncestor(catalogue);
+    newestLocal = wasHere ? local.lastTaken(catalogue) : newestCompleteLocally();
+    if (newestLocal == null) {
+      pullNewest(); // A full copy is slow, so pull it first, while the dataset is still live on the
+      // previous
+      // leader.
+    }
+    if (!wasHere) {
+      // Send the request even if the previous leader has stopped Raft, because a stopping daemon
+      // waits for it.
+      pull(catalogue.liveMember(), remote -> remote.requestRelease(epoch, catalogue));
+    }
+    pullNewest();
+    if (newestLocal == null) {
+      throw new IOException("no reachable member has a complete replica");
+    }
+    return newestLocal;
+  }
+
+  /**
+   * Returns the newest complete local generation. One pulled by an earlier attempt counts even if
+   * the catalogue lacks it, because its source may be gone.
+   */
+  private @Nullable Generation newestCompleteLocally() throws IOException {
+    return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
+        ? newestLocal
+        : local.newestComplete(catalogue);
+  }
+
+  private void pullNewest() throws IOException {
+    for (ClusterLink.Member member : cluster.balancers()) {
+      if (!member.self() && member.reachable() && catalogue.newest().isAfter(newestLocal)) {
+        pull(member.name(), remote -> remote.requestOffer(newestLocal, null));
+      }
+    }
+  }
+
+  private void pull(String member, OfferRequest request) throws IOException {
+    Long giveUpNanos = null;
+    boolean hasNewer = member.equals(catalogue.liveMember());
+    while (true) {
+      try (RemoteDatasetClient remote = follower.connect(member, epoch, throttle)) {
+        OfferedGeneration offered = request.send(remote).orElse(null);
+        if (offered != null && offered.generation().isAfter(newestLocal)) {
+          hasNewer = true;
+          newestLocal = local.pull(offered, catalogue);
+        } else if (offered != null
+            && newestLocal != null
+            && newestLocal.snapshot().equals(offered.generation().snapshot())) {
+          newestLocal =
+              offered
+                  .generation(); // The snapshot is the same, but the offer has a newer confirmation
+          // time.
+        }
+        return;
+      } catch (IOException e) {
+        if (cluster.epoch() != epoch
+            || (newestLocal == null
+                && DatasetException.reasonOf(e) == DatasetException.Reason.FULL)) {
+          throw e;
+        }
+        local.disk.recover(epoch);
+        newestLocal = newestCompleteLocally();
+        giveUpNanos =
+            giveUpNanos == null ? System.nanoTime() + RETRY_TIMEOUT.toNanos() : giveUpNanos;
+        if (System.nanoTime() - giveUpNanos > 0
+            || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
+          if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
+            yieldedOnce =
+                true; // Fail once, so that another member can become leader. The next attempt goes
+            // live with
+            // older data rather than none.
+            throw e;
+          }
+          log.warn(
+              "Dataset {}: cannot pull the latest data from {}. This member makes its own replica"
+                  + " writable, although it may be older. Cause: {}",
+              local.name,
+              member,
+              e.getMessage());
+          return;
+        }
+      }
+    }
+  }
+}

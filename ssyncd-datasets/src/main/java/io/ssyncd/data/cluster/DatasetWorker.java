@@ -1,0 +1,306 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.Generation;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.WriteOrder;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Owns the thread of one dataset on a balancer. Only this thread changes the dataset on disk. It
+ * alternates between regular replication steps and queued requests, so the two never overlap.
+ *
+ * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link SnapshotOffers} do the work on this
+ * thread. Other threads read the outcome from {@link LocalDatasetState}.
+ */
+final class DatasetWorker {
+  private static final Logger log = LoggerFactory.getLogger(DatasetWorker.class);
+  private static final Duration MIN_RETRY_DELAY = Duration.ofMillis(500);
+  private static final Duration MAX_RETRY_DELAY = Duration.ofSeconds(10);
+  private static final Duration IDLE_INTERVAL = Duration.ofMinutes(1);
+  private static final int MAX_PENDING_TASKS = 256;
+
+  final DatasetReplicaUpdater follower;
+  final LongAdder failures = new LongAdder();
+  private final String name;
+  private final DatasetClusterAccess cluster;
+  private final LocalDataset local;
+  private final LocalDatasetState state = new LocalDatasetState();
+  private final DatasetLeader leader;
+  private final DatasetStandby standby;
+  private final SnapshotOffers offers;
+  private final DatasetReadiness readiness;
+  private final Thread thread;
+  private final BlockingQueue<FutureTask<?>> pendingTasks =
+      new ArrayBlockingQueue<>(MAX_PENDING_TASKS);
+  private final AtomicBoolean cycleDue = new AtomicBoolean(true);
+  private volatile boolean stopping;
+
+  private final Backoff retryDelay = new Backoff(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
+
+  DatasetWorker(DatasetClusterAccess cluster, LocalDataset local, DatasetApplications writers) {
+    this.name = local.name;
+    this.cluster = cluster;
+    this.local = local;
+    this.follower = new DatasetReplicaUpdater(cluster, local);
+    this.leader = new DatasetLeader(cluster, local, follower, writers, state);
+    this.standby = new DatasetStandby(cluster, local, follower, leader, state);
+    this.offers = new SnapshotOffers(cluster, local, leader, state);
+    this.readiness = new DatasetReadiness(cluster, follower, state);
+    this.thread = Threads.newDaemon("data-" + name, this::run);
+  }
+
+  // ---- Methods that any thread may call ----
+
+  void startThread() {
+    thread.start();
+  }
+
+  /** Schedules a replication cycle as soon as possible. */
+  void wake() {
+    if (!cycleDue.getAndSet(true)) {
+      var unused = submit(() -> name);
+    }
+  }
+
+  /**
+   * Called when this member becomes the leader. The future completes when the dataset is live here,
+   * or immediately if its replication has not been started.
+   */
+  CompletableFuture<Void> onPromoted(long epoch, WriteOrder.Fence fence) {
+    CompletableFuture<Void> ready = leader.beginTerm(epoch, fence);
+    wake();
+    return ready;
+  }
+
+  DatasetMemberStatus.State state() {
+    return state.summary();
+  }
+
+  /** Returns the failure of the last replication cycle, or null if it succeeded. */
+  @Nullable Exception failure() {
+    return state.failure;
+  }
+
+  DatasetDriver.DiskStatus diskStatus() {
+    return state.diskStatus;
+  }
+
+  /**
+   * Returns whether the dataset could go live on this member with current data, as of the last
+   * replication cycle.
+   *
+   * @param incomplete whether the live dataset has nested mounts or subvolumes that are not
+   *     replicated
+   */
+  Readiness readiness(DatasetCatalogue catalogue, boolean incomplete) {
+    return readiness.evaluate(catalogue, incomplete);
+  }
+
+  /**
+   * Called when the dataset is live on the current leader. This member may then try to go live
+   * again.
+   */
+  void clearGoLiveFailure() {
+    state.takeoverFailed = false;
+  }
+
+  /**
+   * Returns whether the dataset was live on this member and no newer leader has requested its
+   * release yet.
+   */
+  boolean awaitsReleaseRequest() {
+    DatasetCatalogue catalogue = cluster.catalogue(name);
+    return catalogue != null
+        && catalogue.liveMember().equals(cluster.self)
+        && state.releasedToEpoch <= catalogue.epoch();
+  }
+
+  Future<Generation> startReplication(boolean force) {
+    return submit(() -> leader.start(force, this::wake));
+  }
+
+  Future<DatasetSnapshotResponse> snapshot() {
+    return submit(leader::forceSnapshot);
+  }
+
+  Future<Generation> pull() {
+    return submit(() -> standby.forcePull(this::wake));
+  }
+
+  Future<List<String>> drop(String preservedCopy, boolean dryRun) {
+    return submit(
+        () -> {
+          List<String> gone = local.disk.dropPreservedCopy(preservedCopy, dryRun);
+          state.diskStatus = local.disk.diskStatus();
+          return gone;
+        });
+  }
+
+  /** Queues {@link SnapshotOffers#offer}. */
+  Future<Optional<OfferedGeneration>> offer(
+      String member, @Nullable Generation holds, @Nullable Generation toResume) {
+    return submit(() -> offers.offer(member, holds, toResume));
+  }
+
+  /** Queues {@link SnapshotOffers#release}. */
+  Future<Optional<OfferedGeneration>> release(long epoch, DatasetCatalogue catalogue) {
+    return submit(() -> offers.release(epoch, catalogue));
+  }
+
+  /** Stops the periodic replication cycles. Requests from other members are still served. */
+  void stopCycles() {
+    stopping = true;
+    follower.cancelOlderThan(Long.MAX_VALUE);
+  }
+
+  void close() {
+    thread.interrupt();
+    pendingTasks.forEach(task -> task.cancel(false));
+  }
+
+  private <T> Future<T> submit(Callable<T> work) {
+    FutureTask<T> task = new FutureTask<>(work);
+    return pendingTasks.offer(task)
+        ? task
+        : CompletableFuture.failedFuture(
+            new IOException(
+                MAX_PENDING_TASKS + " requests are already pending for dataset " + name));
+  }
+
+  // ---- Methods that run on the dataset's thread ----
+
+  private void run() {
+    long nextNanos = System.nanoTime();
+    try {
+      while (true) {
+        if (cycleDue.getAndSet(false) || System.nanoTime() - nextNanos >= 0) {
+          local.disk.beginStep();
+          Duration pause = stopping ? IDLE_INTERVAL : runCycle();
+          nextNanos = System.nanoTime() + pause.toNanos();
+        }
+        FutureTask<?> task = pendingTasks.poll(nextNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+        if (task != null) {
+          local.disk.beginStep();
+          task.run();
+        }
+      }
+    } catch (InterruptedException e) {
+      log.debug("Dataset {}: replication has stopped.", name);
+    }
+  }
+
+  /** Runs one replication cycle, and returns the delay until the next one. */
+  private Duration runCycle() {
+    long epoch = cluster.epoch();
+    long began = System.nanoTime();
+    try {
+      Duration pause = reconcile();
+      state.failure = null;
+      retryDelay.reset();
+      return pause;
+    } catch (IOException | RuntimeException e) {
+      if (stopping || epoch != cluster.epoch()) {
+        log.debug(
+            "Dataset {}: a leader change or shutdown interrupted the current operation.", name, e);
+        return MIN_RETRY_DELAY;
+      }
+      Exception before = state.failure;
+      if (before == null || !Objects.equals(before.getMessage(), e.getMessage())) {
+        log.warn("Dataset {}: {}", name, e.getMessage(), e instanceof IOException ? null : e);
+      }
+      state.failure = e;
+      failures.increment();
+      retryDelay.increase();
+      // Wait longer after a full disk, because space is freed slowly and each retry would fill the
+      // disk again.
+      return DatasetException.reasonOf(e) == Reason.FULL
+          ? MAX_RETRY_DELAY.plusNanos(System.nanoTime() - began)
+          : retryDelay.current();
+    }
+  }
+
+  private Duration reconcile() throws IOException {
+    if (cluster.catalogue(name) == null) {
+      local.disk.check();
+      return IDLE_INTERVAL;
+    }
+    try {
+      cluster.awaitReadBarrier();
+    } catch (IOException e) {
+      log.debug(
+          "Dataset {}: replication is paused until there is a quorum.",
+          name,
+          e); // The missing quorum already has its own warning.
+      return MIN_RETRY_DELAY;
+    }
+    inspectDisk();
+    DatasetLeader.Term now = leader.activeTerm();
+    try {
+      if (now != null) {
+        long began = System.nanoTime();
+        leader.commitSnapshot(now, SyncMode.ROUTINE);
+        // Followers expect one commit per interval. Even a slow disk gets a pause of a quarter of
+        // the interval.
+        Duration every = cluster.config.snapshotInterval();
+        return Collections.max(
+            List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
+      }
+      Generation holds = standby.sync(SyncMode.ROUTINE);
+      if (holds != null) {
+        state.hasData = true;
+      }
+      return cluster.link.leads()
+              || (holds != null && cluster.requireCatalogue(name).newest().isAfter(holds))
+          ? MIN_RETRY_DELAY
+          : IDLE_INTERVAL;
+    } finally {
+      state.diskStatus = local.disk.diskStatus();
+    }
+  }
+
+  private void inspectDisk() throws IOException {
+    DatasetCatalogue catalogue = cluster.requireCatalogue(name);
+    try {
+      // An idle standby runs no other command that would reveal a missing program or disk.
+      if (state.liveEpoch == 0 || state.failure != null) {
+        local.disk.check();
+      }
+      local.disk.recover(catalogue.epoch());
+      // If an operator replaced the dataset while it was live, stay leader and wait for "ssyncdctl
+      // data start --force".
+      String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
+      state.hasData =
+          (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))
+              || local.newestComplete(catalogue) != null;
+    } catch (IOException e) {
+      state.hasData = false;
+      state.liveEpoch = 0;
+      throw e;
+    } finally {
+      state.inspected = true;
+    }
+  }
+}

@@ -1,0 +1,291 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetDriver;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reconciles a dataset on the local disk with its catalogue in the Raft log. Runs on the dataset's
+ * thread.
+ */
+final class LocalDataset {
+  private static final Logger log = LoggerFactory.getLogger(LocalDataset.class);
+
+  final String name;
+  final DatasetDriver disk;
+  private final DataConfig config;
+
+  LocalDataset(String name, DatasetDriver disk, DataConfig config) {
+    this.name = name;
+    this.disk = disk;
+    this.config = config;
+  }
+
+  /**
+   * Returns the newest generation of the live dataset's history that is complete on this disk, or
+   * null if there is none.
+   */
+  @Nullable Generation newestComplete(DatasetCatalogue catalogue) throws IOException {
+    List<DatasetSnapshot> held = disk.snapshots();
+    return catalogue
+        .lineage()
+        .filter(each -> held.contains(each.snapshot()))
+        .reduce((one, other) -> other.isAfter(one) ? other : one)
+        .orElse(null);
+  }
+
+  /**
+   * Returns whether the data at the live location has the ID that the catalogue records for the
+   * live dataset.
+   */
+  boolean hasLiveDataset(DatasetCatalogue catalogue) throws IOException {
+    return catalogue.liveId().equals(disk.liveId());
+  }
+
+  Generation takeFirstGeneration(long epoch, long after) throws IOException {
+    long nowMs = System.currentTimeMillis();
+    long bytes = disk.takeSnapshot(nextGenerationName(epoch, after, disk.snapshots()), null);
+    return new Generation(newestSnapshot(disk.snapshots()).orElseThrow(), nowMs, nowMs, bytes);
+  }
+
+  /**
+   * Returns the generation that equals the live dataset. It is new only if the data has changed.
+   */
+  Generation snapshotIfChanged(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
+    long nowMs = System.currentTimeMillis();
+    List<DatasetSnapshot> held = disk.snapshots();
+    Generation last = uncommittedGeneration(catalogue, held).orElse(catalogue.newest());
+    Generation same =
+        new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
+    boolean whole =
+        held.contains(
+            last.snapshot()); // The last generation is incomplete if a child dataset was renamed or
+    // destroyed since.
+    if (whole && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
+      return same;
+    }
+    GenerationName next = nextGenerationName(catalogue.epoch(), last.name().number(), held);
+    boolean based = held.stream().anyMatch(each -> each.name().equals(last.name()));
+    long bytes = disk.takeSnapshot(next, based ? last.name() : null);
+    if (whole && bytes == 0) {
+      disk.prune(Set.of(next), catalogue.incrementalBases());
+      return same;
+    }
+    return new Generation(
+        newestSnapshot(disk.snapshots()).orElseThrow(),
+        nowMs,
+        nowMs,
+        last.totalWrittenBytes() + bytes);
+  }
+
+  /**
+   * Takes the live dataset offline for a new leader. Returns its final generation, or null if this
+   * disk has none.
+   */
+  @Nullable Generation release(DatasetCatalogue catalogue) throws IOException {
+    if (!hasLiveDataset(catalogue)) {
+      vacateLiveLocation(catalogue);
+      return lastTaken(catalogue);
+    }
+    try {
+      disk.takeOffline(catalogue.epoch());
+    } catch (DatasetException e) {
+      log.warn(
+          "Dataset {} could not be taken offline on this member. Further writes to it will not be"
+              + " replicated; ssyncd will keep them in a separate local copy (a preserved copy)."
+              + " Cause: {}",
+          name,
+          e.getMessage());
+      return snapshotIfChanged(catalogue, SyncMode.FORCED);
+    }
+    Generation last = snapshotIfChanged(catalogue, SyncMode.FORCED);
+    disk.convertToReplica(catalogue.epoch());
+    return last;
+  }
+
+  /**
+   * Returns the last generation that this member took while the dataset was live here, whether
+   * committed or not.
+   */
+  @Nullable Generation lastTaken(DatasetCatalogue catalogue) throws IOException {
+    return uncommittedGeneration(catalogue, disk.snapshots()).orElse(newestComplete(catalogue));
+  }
+
+  /**
+   * Takes any dataset at the live location offline. Its remaining changes are saved in a snapshot
+   * that is not recorded in the catalogue.
+   */
+  void vacateLiveLocation(DatasetCatalogue catalogue) throws IOException {
+    if (disk.liveId() == null) {
+      return;
+    }
+    disk.takeOffline(catalogue.epoch());
+    if (disk.liveId()
+        != null) { // If the live location is empty now, the driver found unrelated data there and
+      // made it a
+      // preserved copy.
+      List<DatasetSnapshot> held = disk.snapshots();
+      GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
+      if (disk.takeSnapshot(last, newestSnapshot(held).map(DatasetSnapshot::name).orElse(null))
+          == 0) {
+        disk.prune(Set.of(last), catalogue.incrementalBases());
+      }
+      disk.convertToReplica(catalogue.epoch());
+    }
+  }
+
+  /**
+   * Rewinds the replica to its last generation that is an ancestor of the live dataset. Later data
+   * becomes a preserved copy.
+   */
+  void rewindToCommonAncestor(DatasetCatalogue catalogue) throws IOException {
+    List<DatasetSnapshot> held = disk.snapshots();
+    Optional<DatasetSnapshot> common =
+        newestSnapshot(held.stream().filter(each -> isInLineage(each, catalogue)).toList());
+    if (common.isEmpty() || uncommittedGeneration(catalogue, held).isEmpty()) {
+      rewind(held, common, catalogue);
+    }
+  }
+
+  /**
+   * Returns whether a snapshot is an ancestor of the live dataset. The name must match too, because
+   * btrfs snapshots with different contents can share an ID.
+   */
+  private static boolean isInLineage(DatasetSnapshot held, DatasetCatalogue catalogue) {
+    return catalogue
+        .lineage()
+        .map(Generation::snapshot)
+        .anyMatch(each -> each.name().equals(held.name()) && each.id().equals(held.id()));
+  }
+
+  /**
+   * Prepares a complete generation to become the live dataset, and returns the ID that the live
+   * dataset will have.
+   */
+  String prepare(Generation from, DatasetCatalogue catalogue) throws IOException {
+    rewind(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
+    return disk.prepareToGoLive(from.name(), catalogue.epoch());
+  }
+
+  private void rewind(
+      List<DatasetSnapshot> held, Optional<DatasetSnapshot> to, DatasetCatalogue catalogue)
+      throws IOException {
+    if (!newestSnapshot(held).equals(to)) {
+      log.warn(
+          "Dataset {}: moving {} out of the dataset into a preserved copy, which is not"
+              + " replicated.",
+          name,
+          to.map(last -> "the local changes made after snapshot " + last.name())
+              .orElse("all local data"));
+      disk.rewind(to.map(DatasetSnapshot::name).orElse(null), catalogue.epoch());
+    }
+  }
+
+  /**
+   * Pulls a generation, and verifies that it is complete on disk instead of trusting the exit codes
+   * of the send and receive commands.
+   */
+  Generation pull(OfferedGeneration offered, DatasetCatalogue catalogue) throws IOException {
+    Generation generation = offered.generation();
+    disk.pull(generation.name(), offered.offer(), catalogue.epoch());
+    if (!disk.snapshots().contains(generation.snapshot())) {
+      throw new IOException(
+          "dataset snapshot " + generation.name() + " is incomplete after the transfer");
+    }
+    log.debug("Dataset {}: received generation {}.", name, generation.name());
+    return generation;
+  }
+
+  /**
+   * Deletes the snapshots that are older than the given complete generation and are no longer
+   * listed in the catalogue.
+   */
+  void prune(DatasetCatalogue catalogue, Generation whole) throws IOException {
+    Set<GenerationName> obsolete = new HashSet<>(generationsBefore(whole, disk.snapshots()));
+    catalogue.generations().forEach(named -> obsolete.remove(named.name()));
+    if (!obsolete.isEmpty()) {
+      disk.prune(obsolete, catalogue.incrementalBases());
+    }
+  }
+
+  /**
+   * If free space is below {@code min-free}, deletes one old generation and throws, so that no new
+   * generation is added.
+   *
+   * @param reachable selects the members whose incremental bases are kept, to spare them a full
+   *     copy
+   */
+  void requireSpace(DatasetCatalogue catalogue, Predicate<String> reachable) throws IOException {
+    DatasetDriver.DiskStatus facts = disk.diskStatus();
+    if (facts.freeBytes() >= facts.totalBytes() / 100 * config.minFreePercent()) {
+      return;
+    }
+    Generation whole = newestComplete(catalogue);
+    List<DatasetSnapshot> held = disk.snapshots();
+    List<GenerationName> prunable =
+        new ArrayList<>(whole == null ? List.of() : generationsBefore(whole, held));
+    catalogue.replicas().entrySet().stream()
+        .filter(copy -> reachable.test(copy.getKey()))
+        .flatMap(copy -> copy.getValue().incrementalBases())
+        .forEach(base -> prunable.remove(base.name()));
+    prunable.sort(Comparator.comparing(catalogue.incrementalBases()::contains));
+    for (GenerationName oldest : prunable) {
+      disk.prune(Set.of(oldest), catalogue.incrementalBases());
+      if (disk.snapshots().size() < held.size()) {
+        break;
+      }
+    }
+    throw new DatasetException(
+        DatasetException.Reason.FULL,
+        facts.freeBytes() / 1_000_000
+            + " MB of free space is less than data.min-free. Old snapshots are being deleted, and"
+            + " replication is paused. If you delete files, the latest snapshots still hold their"
+            + " data. To free that space, run ssyncdctl data snapshot and ssyncdctl data pull");
+  }
+
+  private static List<GenerationName> generationsBefore(
+      Generation whole, List<DatasetSnapshot> held) {
+    return held.subList(0, Math.max(0, held.indexOf(whole.snapshot()))).stream()
+        .map(DatasetSnapshot::name)
+        .toList();
+  }
+
+  /**
+   * Returns the newest snapshot if it was taken but never committed. Its creation time is unknown,
+   * so it gets the time of the previous generation.
+   */
+  private static Optional<Generation> uncommittedGeneration(
+      DatasetCatalogue catalogue, List<DatasetSnapshot> held) {
+    Generation before = catalogue.newest();
+    return newestSnapshot(held)
+        .filter(last -> catalogue.isPending(last.name()))
+        .map(
+            last ->
+                new Generation(
+                    last, before.confirmedMs(), before.confirmedMs(), before.totalWrittenBytes()));
+  }
+
+  private static GenerationName nextGenerationName(
+      long epoch, long after, List<DatasetSnapshot> held) {
+    return new GenerationName(
+        epoch, held.stream().mapToLong(each -> each.name().number()).reduce(after, Math::max) + 1);
+  }
+
+  private static Optional<DatasetSnapshot> newestSnapshot(List<DatasetSnapshot> held) {
+    return held.stream().reduce((older, newer) -> newer);
+  }
+}

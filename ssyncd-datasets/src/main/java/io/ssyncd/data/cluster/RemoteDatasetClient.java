@@ -1,0 +1,151 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.stream.DatasetStreamClient;
+import io.ssyncd.data.stream.TransferThrottle;
+import java.io.DataInput;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client for a dataset on another balancer. A request is {@code format u8 | kind u8 | set |
+ * arguments}, and a response begins with {@code format u8}. A question mark denotes an optional
+ * field.
+ *
+ * <ul>
+ *   <li>OFFER takes {@code held generation? | generation to resume?} and returns {@code
+ *       generation?}, followed by its parts if present.
+ *   <li>RELEASE takes {@code epoch i64 | catalogue} and returns the same as OFFER.
+ *   <li>SNAPSHOT returns {@code generation | incomplete u8}; release 1.0.0 omits the flag.
+ *   <li>SEND takes {@code path | base | token} and returns the raw stream from the last offer,
+ *       without a format byte.
+ * </ul>
+ */
+final class RemoteDatasetClient implements AutoCloseable {
+  static final int OFFER = 1;
+  static final int RELEASE = 2;
+  static final int SNAPSHOT = 3;
+  static final int SEND = 4;
+
+  private final DatasetClusterAccess cluster;
+  private final String set;
+  private final DatasetStreamClient client;
+  private final TransferThrottle throttle;
+  private final LongAdder pulledBytes;
+
+  RemoteDatasetClient(
+      DatasetClusterAccess cluster,
+      String member,
+      String set,
+      TransferThrottle throttle,
+      LongAdder pulledBytes)
+      throws IOException {
+    this.throttle = throttle;
+    this.cluster = cluster;
+    this.set = set;
+    this.client = cluster.connect(member);
+    this.pulledBytes = pulledBytes;
+  }
+
+  /**
+   * Reports the generation that this member holds, and returns an offer if the other member has a
+   * newer one.
+   *
+   * @param toResume a generation whose interrupted transfer should be finished, if the other member
+   *     still has it
+   */
+  Optional<OfferedGeneration> requestOffer(
+      @Nullable Generation holds, @Nullable Generation toResume) throws IOException {
+    return exchangeForOffer(
+        encodeRequest(
+            OFFER,
+            out -> {
+              DatasetCodec.writeOptional(out, holds);
+              DatasetCodec.writeOptional(out, toResume);
+            }));
+  }
+
+  /** Reports the generation that this member holds, and ignores any offer in the response. */
+  void reportHeldGeneration(Generation holds) throws IOException {
+    var unused = requestOffer(holds, null);
+  }
+
+  /**
+   * Requests the previous leader to take the dataset offline for the leader of {@code epoch}.
+   * Returns an offer of the final generation.
+   */
+  Optional<OfferedGeneration> requestRelease(long epoch, DatasetCatalogue catalogue)
+      throws IOException {
+    return exchangeForOffer(
+        encodeRequest(
+            RELEASE,
+            out -> {
+              out.writeLong(epoch);
+              DatasetCodec.write(out, catalogue);
+            }));
+  }
+
+  DatasetSnapshotResponse requestSnapshot() throws IOException {
+    return DatasetSnapshotResponse.decode(client.sendRequest(encodeRequest(SNAPSHOT, out -> {})));
+  }
+
+  private Optional<OfferedGeneration> exchangeForOffer(byte[] encodedRequest) throws IOException {
+    DataInput in = DatasetCodec.openMessage(client.sendRequest(encodedRequest));
+    Generation generation = DatasetCodec.readOptionalGeneration(in);
+    if (generation == null) {
+      return Optional.empty();
+    }
+    List<SnapshotOffer.Part> parts = DatasetCodec.readParts(in);
+    return Optional.of(
+        new OfferedGeneration(
+            generation,
+            new SnapshotOffer() {
+              @Override
+              public List<Part> parts() {
+                return parts;
+              }
+
+              @Override
+              public int maxConcurrentStreams() {
+                return cluster.config.streams();
+              }
+
+              @Override
+              public void send(StreamRequest request, OutputStream to) throws IOException {
+                client.streamResponse(encodeSendRequest(request), throttle, to, pulledBytes);
+              }
+            }));
+  }
+
+  private byte[] encodeSendRequest(SnapshotOffer.StreamRequest request) {
+    return encodeRequest(
+        SEND,
+        out -> {
+          out.writeUTF(request.path());
+          out.writeUTF(request.base());
+          out.writeUTF(request.token());
+        });
+  }
+
+  private byte[] encodeRequest(int kind, DatasetCodec.FieldWriter rest) {
+    return DatasetCodec.encodeMessage(
+        out -> {
+          out.writeByte(kind);
+          out.writeUTF(set);
+          rest.write(out);
+        });
+  }
+
+  /**
+   * Closes the connections, which fails all requests in progress. Any thread may call this method.
+   */
+  @Override
+  public void close() {
+    client.close();
+  }
+}

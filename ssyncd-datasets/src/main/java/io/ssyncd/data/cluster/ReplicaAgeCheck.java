@@ -1,0 +1,132 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether this member's replica of a dataset is no older than {@code data.every} plus one
+ * transfer. It never compares this host's wall clock with the leader's timestamps, so a clock
+ * offset has no effect. Not thread-safe.
+ */
+final class ReplicaAgeCheck {
+  /**
+   * Extra time allowed for taking a snapshot, and for the pauses before, during and after a
+   * transfer.
+   */
+  static final Duration GRACE = Duration.ofSeconds(15);
+
+  private static final int MAX_GAPS = 8;
+
+  private final Duration snapshotInterval;
+
+  /** The most recent intervals between the leader's commits for this dataset, oldest first. */
+  private final Deque<Long> gapsNanos = new ArrayDeque<>();
+
+  private String leader = "";
+
+  /**
+   * The last generation that the leader committed. The leader commits its newest generation once
+   * per interval, even if nothing was written.
+   */
+  private @Nullable Generation confirmed;
+
+  private long confirmedNanos;
+
+  /** The generation that this member holds while it waits for a newer one. */
+  private @Nullable GenerationName outdated;
+
+  private long behindNanos;
+  private long lastPulledBytes;
+  private long progressNanos;
+
+  /** Whether the replica is too old. The flag stays set until a transfer completes. */
+  private boolean tooOld;
+
+  ReplicaAgeCheck(Duration snapshotInterval) {
+    this.snapshotInterval = snapshotInterval;
+  }
+
+  /**
+   * Returns the replica's readiness for a failover, judged by its age. Call this several times a
+   * second.
+   *
+   * @param pulledBytes the bytes received so far, which show whether a transfer makes progress
+   * @param failing whether this member's last replication cycle failed
+   */
+  Readiness evaluate(
+      DatasetCatalogue catalogue, String self, long pulledBytes, boolean failing, long nowNanos) {
+    Generation newest = catalogue.newest();
+    if (!catalogue.liveMember().equals(leader)) {
+      leader = catalogue.liveMember();
+      gapsNanos.clear();
+    } else if (!newest.equals(confirmed)) {
+      gapsNanos.addLast(nowNanos - confirmedNanos);
+      if (gapsNanos.size() > MAX_GAPS) {
+        gapsNanos.removeFirst();
+      }
+    }
+    if (!newest.equals(confirmed) || catalogue.liveMember().equals(self)) {
+      confirmed = newest;
+      confirmedNanos = nowNanos;
+    }
+    Generation held = catalogue.newestHeldBy(self);
+    if (held == null) {
+      outdated = null;
+      return laggingReadiness("the replica must be resynchronised with the live dataset", failing);
+    }
+    if (!newest.isAfter(held)) {
+      outdated = null;
+      return nowNanos - confirmedNanos > effectiveInterval().plus(GRACE).toNanos()
+          ? Readiness.notReady(
+              "the replica may be out of date, because "
+                  + catalogue.liveMember()
+                  + " has stopped taking snapshots")
+          : Readiness.READY;
+    }
+    if (!held.name().equals(outdated)) {
+      outdated = held.name();
+      behindNanos = nowNanos;
+      progressNanos = nowNanos;
+      // Compare timestamps only if several generations are missing. A single one may carry a
+      // timestamp from another leader's clock.
+      tooOld =
+          newest.name().number() - held.name().number() > 1
+              && newest.confirmedMs() - held.confirmedMs()
+                  > effectiveInterval().plus(GRACE).toMillis();
+    }
+    if (pulledBytes != lastPulledBytes) {
+      lastPulledBytes = pulledBytes;
+      progressNanos = nowNanos;
+    }
+    boolean stalled = nowNanos - progressNanos > GRACE.toNanos();
+    tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
+    return tooOld
+        ? laggingReadiness(
+            "the replica is older than expected: it lags by more than the snapshot interval"
+                + " (data.every) plus one transfer",
+            failing || stalled)
+        : Readiness.READY;
+  }
+
+  /**
+   * Returns the leader's observed snapshot interval, or this member's configured interval if that
+   * is longer. The longest observed interval is ignored, because it may have been an outage.
+   */
+  private Duration effectiveInterval() {
+    long usualNanos =
+        gapsNanos.stream().sorted(Comparator.reverseOrder()).skip(1).findFirst().orElse(0L);
+    return Duration.ofNanos(Math.max(snapshotInterval.toNanos(), usualNanos));
+  }
+
+  private static Readiness laggingReadiness(String reason, boolean stuck) {
+    return stuck
+        ? Readiness.notReady(reason + ", and the transfer is failing or stalled")
+        : Readiness.catchingUp(reason, 0, Duration.ZERO);
+  }
+}

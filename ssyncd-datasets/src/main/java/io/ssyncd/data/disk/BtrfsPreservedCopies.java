@@ -1,0 +1,172 @@
+package io.ssyncd.data.disk;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.GenerationName;
+import java.io.IOException;
+import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Preserves btrfs data that may exist nowhere else, until an operator drops it. Each preserved copy
+ * has an entry in the directory {@code copies}, such as {@code www.lost-7}.
+ */
+final class BtrfsPreservedCopies {
+  private static final Logger log = LoggerFactory.getLogger(BtrfsPreservedCopies.class);
+
+  private final BtrfsSubvolumes subvolumes;
+  private final PreservedCopyNames naming;
+  private final Path live;
+  private final Path copies;
+
+  BtrfsPreservedCopies(Dataset set, BtrfsSubvolumes subvolumes) {
+    this.subvolumes = subvolumes;
+    this.naming = new PreservedCopyNames(set.name());
+    this.live = Path.of(set.live());
+    this.copies = Path.of(set.copies());
+  }
+
+  /** Returns the names of all entries of a directory, sorted. */
+  static List<String> listEntryNames(Path directory) throws IOException {
+    try (Stream<Path> all = Files.list(directory)) {
+      return all.map(each -> each.getFileName().toString()).sorted().toList();
+    }
+  }
+
+  /** Returns the names of the preserved copies, which {@link #drop} accepts. */
+  List<String> names() throws IOException {
+    return listEntryNames(copies).stream()
+        .map(name -> name.split("@", -1)[0])
+        .filter(naming::matches)
+        .distinct()
+        .toList();
+  }
+
+  /** Moves the subvolume, directory or file at a path into a preserved copy, if the path exists. */
+  void preserve(Path path, long epoch) throws IOException {
+    if (!Files.exists(path, NOFOLLOW_LINKS)) {
+      return;
+    }
+    Path entry = copies.resolve(naming.newLostName(epoch, names()));
+    try {
+      Files.move(path, entry, ATOMIC_MOVE);
+    } catch (AtomicMoveNotSupportedException e) {
+      log.debug(
+          "Cannot move the files at the dataset's path to the directory for preserved copies, which"
+              + " is in another btrfs subvolume. Moving them next to the dataset's path instead.",
+          e);
+      // Create the symbolic link before the move, so that a crash cannot leave the data unreported.
+      Files.createSymbolicLink(entry, fallbackLocation(entry));
+      try {
+        Files.move(path, fallbackLocation(entry), ATOMIC_MOVE);
+      } catch (IOException failure) {
+        Files.delete(entry);
+        throw failure;
+      }
+    }
+  }
+
+  /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
+  void preserve(Path path, DeletionProof failed, long epoch) throws IOException {
+    log.warn("{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", failed);
+    preserve(path, epoch);
+  }
+
+  /**
+   * Moves snapshots, given oldest first, into one preserved copy. The newest snapshot gets the
+   * copy's name; older ones get a suffix.
+   */
+  void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
+      throws IOException {
+    String item = naming.newLostName(epoch, names());
+    for (int i = 0; i < snapshots.size(); i++) {
+      String suffix =
+          i == snapshots.size() - 1 ? "" : "@" + snapshots.get(i).getKey().snapshotName();
+      Files.move(snapshots.get(i).getValue(), copies.resolve(item + suffix), ATOMIC_MOVE);
+    }
+  }
+
+  /** Destroys a preserved copy, and returns the paths of its entries and nested subvolumes. */
+  List<String> drop(String name, boolean dryRun) throws IOException {
+    List<Path> tops = new ArrayList<>();
+    for (String each : listEntryNames(copies)) {
+      Path entry = copies.resolve(each);
+      if (each.equals(name) || each.startsWith(name + "@")) {
+        if (Files.isSymbolicLink(entry)
+            && Files.readSymbolicLink(entry).equals(fallbackLocation(entry))
+            && Files.exists(fallbackLocation(entry), NOFOLLOW_LINKS)) {
+          tops.add(fallbackLocation(entry));
+        }
+        tops.add(entry);
+      }
+    }
+    DeletionProof proof = DeletionProof.droppedByOperator(naming, name);
+    for (Path top : tops) {
+      for (String mount : DatasetMountInfo.mountPointsWithin(top)) {
+        proof = proof.unless(List.of("a file system is mounted at " + mount));
+      }
+    }
+    proof.requireValid();
+    List<String> all = new ArrayList<>();
+    for (Path top : tops) {
+      if (!BtrfsSubvolumes.isSubvolume(top)) {
+        all.add(top.toString());
+      }
+      remove(top, proof, dryRun, /* unlink= */ true, all);
+    }
+    return all;
+  }
+
+  /**
+   * Removes a tree depth first, without following symbolic links, and collects the paths of its
+   * subvolumes.
+   *
+   * @param unlink false inside a subvolume, because deleting the subvolume also deletes its plain
+   *     files
+   */
+  private void remove(
+      Path path, DeletionProof proof, boolean dryRun, boolean unlink, List<String> found)
+      throws IOException {
+    boolean subvolume = BtrfsSubvolumes.isSubvolume(path);
+    if (subvolume
+        ? !subvolumes.listNested(path).isEmpty()
+        : Files.isDirectory(path, NOFOLLOW_LINKS)) {
+      List<Path> children = new ArrayList<>();
+      try (DirectoryStream<Path> stream = Files.newDirectoryStream(path)) {
+        stream.forEach(children::add);
+      } catch (DirectoryIteratorException e) {
+        throw e.getCause();
+      }
+      for (Path child : children) {
+        remove(child, proof, dryRun, unlink && !subvolume, found);
+      }
+    }
+    if (subvolume) {
+      found.add(path.toString());
+      if (!dryRun) {
+        subvolumes.delete(path, proof);
+      }
+    } else if (unlink && !dryRun) {
+      Files.delete(path);
+    }
+  }
+
+  /**
+   * Returns the path next to the live subvolume for a preserved copy that cannot be moved into
+   * {@code copies}. The entry in {@code copies} is a symbolic link to that path.
+   */
+  private Path fallbackLocation(Path entry) {
+    return live.resolveSibling("." + entry.getFileName());
+  }
+}

@@ -1,0 +1,52 @@
+package io.ssyncd.data.disk;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Caches the output of read-only {@code zfs} commands. One replication cycle repeats the same
+ * queries many times, and each would start a process that reads all snapshots. Thread-safe.
+ */
+final class CommandOutputCache {
+  /**
+   * Cached output expires quickly, because an operator may change the pool while a cycle waits for
+   * hooks or for another member.
+   */
+  private static final Duration MAX_AGE = Duration.ofSeconds(2);
+
+  private final Map<List<String>, CachedOutput> cache = new HashMap<>();
+  private boolean enabled;
+
+  private record CachedOutput(List<String> lines, long atNanos) {}
+
+  /** Runs a command whose output is not cached. */
+  interface Loader {
+    List<String> load(List<String> command) throws IOException;
+  }
+
+  /**
+   * Clears the cache at the start of a replication cycle or request. Caching is disabled until the
+   * first call.
+   */
+  synchronized void beginStep() {
+    enabled = true;
+    invalidate();
+  }
+
+  /** Clears the cache. Call this whenever the pool may have changed. */
+  synchronized void invalidate() {
+    cache.clear();
+  }
+
+  synchronized List<String> get(List<String> command, Loader loader) throws IOException {
+    CachedOutput last = enabled ? cache.get(command) : null;
+    if (last == null || System.nanoTime() - last.atNanos() > MAX_AGE.toNanos()) {
+      last = new CachedOutput(loader.load(command), System.nanoTime());
+      cache.put(List.copyOf(command), last);
+    }
+    return last.lines();
+  }
+}

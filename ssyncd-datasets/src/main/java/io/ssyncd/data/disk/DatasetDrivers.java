@@ -1,0 +1,33 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetDriver;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/** Creates the ZFS or btrfs driver for a dataset. */
+public final class DatasetDrivers {
+  private DatasetDrivers() {}
+
+  /** Creates the driver for a dataset without accessing the disk. */
+  public static DatasetDriver create(Dataset set) {
+    return switch (set.fileSystem()) {
+      case ZFS -> new ZfsDriver(set, new FileSystemCommand(List.of("zfs")));
+      case BTRFS -> new BtrfsDriver(set, new FileSystemCommand(List.of("btrfs")));
+    };
+  }
+
+  /**
+   * Returns why this host cannot hold the dataset, or an empty result if it can. Changes nothing on
+   * disk.
+   */
+  public static Optional<String> findProblem(Dataset set) {
+    try {
+      create(set).check();
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(String.valueOf(e.getMessage()));
+    }
+  }
+}

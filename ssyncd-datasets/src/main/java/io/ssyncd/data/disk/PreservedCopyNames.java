@@ -1,0 +1,35 @@
+package io.ssyncd.data.disk;
+
+import java.util.Collection;
+
+/**
+ * Generates and recognises the names of a dataset's preserved copies, such as {@code www.lost-7}
+ * and then {@code www.lost-7-2}.
+ */
+record PreservedCopyNames(String set) {
+  boolean matches(String name) {
+    return name.matches(set + "\\.(lost|gone)-[0-9-]+");
+  }
+
+  /** Returns an unused name for preserved data that may exist on no other member. */
+  String newLostName(long epoch, Collection<String> taken) {
+    return firstUnusedName(set + ".lost-" + epoch, taken);
+  }
+
+  /** Returns an unused name for a child dataset that was removed from the live dataset. */
+  String newRemovedChildName(long epoch, Collection<String> taken) {
+    return firstUnusedName(set + ".gone-" + epoch, taken);
+  }
+
+  boolean isRemovedChildName(String name) {
+    return matches(name) && name.startsWith(set + ".gone-");
+  }
+
+  private static String firstUnusedName(String first, Collection<String> taken) {
+    String name = first;
+    for (int i = 2; taken.contains(name); i++) {
+      name = first + "-" + i;
+    }
+    return name;
+  }
+}

@@ -1,0 +1,200 @@
+package io.ssyncd.data.disk;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import io.ssyncd.data.disk.ZfsMountTable.Mount;
+import java.io.IOException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates, lists and drops the preserved copies of a ZFS dataset. A preserved copy such as {@code
+ * www.lost-7} is one of:
+ *
+ * <ul>
+ *   <li>a dataset in {@code copies}, with its descendants;
+ *   <li>an empty dataset there, whose property {@code ssyncd:files} names a directory that
+ *       obstructed a mount, such as {@code /srv/.www.lost-7};
+ *   <li>snapshots of the dataset itself, renamed to {@code @www.lost-7}.
+ * </ul>
+ */
+final class ZfsPreservedCopies {
+  private static final String FILES_PROPERTY = "ssyncd:files";
+  private static final Logger log = LoggerFactory.getLogger(ZfsPreservedCopies.class);
+
+  private final ZfsPool pool;
+  private final FileSystemCommand zfs;
+
+  ZfsPreservedCopies(ZfsPool pool) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+  }
+
+  /**
+   * Returns the names of the preserved copies, which {@link #drop} accepts. Omits removed child
+   * datasets that snapshot retention will delete.
+   */
+  List<String> names() throws IOException {
+    List<String> names = new ArrayList<>();
+    for (String name : pool.takenNames()) {
+      if (pool.copyNames.matches(name)
+          && !(pool.copyNames.isRemovedChildName(name)
+              && ZfsPruning.hasOnlyManagedSnapshots(pool.listTree(pool.copies + "/" + name)))) {
+        names.add(name);
+      }
+    }
+    return names;
+  }
+
+  /**
+   * Renames a generation's snapshots to a preserved copy, so that ssyncd no longer manages them.
+   * The top dataset's snapshot is renamed last.
+   */
+  void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, DeletionProof failed)
+      throws IOException {
+    String item = pool.copyNames.newLostName(name.epoch(), pool.takenNames());
+    log.warn(
+        "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
+        failed,
+        item);
+    for (int i = tree.size() - 1; i >= 0; i--) {
+      ZfsDatasetInfo part = tree.get(i);
+      if (part.snapshot(name).isPresent()) {
+        zfs.run("rename", part.snapshotName(name), part.name() + "@" + item);
+      }
+    }
+  }
+
+  /**
+   * Preserves a directory or file by renaming it within its parent directory, which needs no
+   * copying and no space.
+   */
+  void preserveFiles(String path, long epoch) throws IOException {
+    List<String> taken = new ArrayList<>(pool.takenNames());
+    String item = null;
+    for (String name :
+        taken) { // Reuse the entry of an earlier attempt that was interrupted before the rename.
+      if (pool.copyNames.matches(name)
+          && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
+          && !exists(hiddenSiblingPath(path, name))) {
+        item = name;
+      }
+    }
+    if (item == null) {
+      for (item = pool.copyNames.newLostName(epoch, taken);
+          exists(hiddenSiblingPath(path, item));
+          item = pool.copyNames.newLostName(epoch, taken)) {
+        taken.add(item);
+      }
+      // Create the marker dataset before the move, so that a crash cannot leave the files
+      // unreported.
+      zfs.run(
+          "create",
+          "-o",
+          FILES_PROPERTY + "=" + hiddenSiblingPath(path, item),
+          pool.copies + "/" + item);
+    }
+    Files.move(
+        pool.mounts.localPath(path),
+        pool.mounts.localPath(hiddenSiblingPath(path, item)),
+        StandardCopyOption.ATOMIC_MOVE);
+    log.warn(
+        "The mount point {} was not empty. Its files are preserved in {}.",
+        path,
+        hiddenSiblingPath(path, item));
+  }
+
+  /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
+  List<String> drop(String name, boolean dryRun) throws IOException {
+    pool.invalidateCache();
+    DeletionProof proof = DeletionProof.droppedByOperator(pool.copyNames, name);
+    proof.requireValid();
+    String top = pool.copies + "/" + name;
+    List<String> all = new ArrayList<>();
+    for (ZfsDatasetInfo part : pool.listTree(top)) {
+      all.add(part.name());
+      part.snapshots().forEach(each -> all.add(each.name()));
+    }
+    boolean isDataset = !all.isEmpty();
+    List<String> snapshots =
+        pool.replicaOrLiveTree().stream()
+            .flatMap(part -> part.snapshots().stream())
+            .map(SnapshotOrBookmark::name)
+            .filter(each -> each.endsWith("@" + name))
+            .sorted(Comparator.comparingInt(String::length).reversed())
+            .toList();
+    all.addAll(snapshots);
+    Optional<String> files = preservedDirectory(name).filter(this::exists);
+    if (files.isPresent()) {
+      all.add(files.get());
+      for (Mount mount : pool.mounts.read()) {
+        proof =
+            proof.unless(
+                Path.of(mount.point()).startsWith(files.get()),
+                "a file system is mounted at " + mount.point());
+      }
+      proof.requireValid();
+    }
+    if (dryRun) {
+      return all;
+    }
+    if (files.isPresent()) {
+      deleteTree(pool.mounts.localPath(files.get()));
+    }
+    for (String snapshot : snapshots) {
+      zfs.destroy(proof, "destroy", snapshot);
+    }
+    if (isDataset) {
+      zfs.destroy(proof, "destroy", "-r", top);
+    }
+    return all;
+  }
+
+  /**
+   * Returns the directory that belongs to a preserved copy, if any. The property is ignored unless
+   * the directory is named after the copy.
+   */
+  private Optional<String> preservedDirectory(String name) throws IOException {
+    String dataset = pool.copies + "/" + name;
+    return pool.exists(dataset)
+        ? Optional.of(pool.getProperty(FILES_PROPERTY, dataset))
+            .filter(path -> path.startsWith("/") && path.endsWith("/." + name))
+        : Optional.empty();
+  }
+
+  private boolean exists(String path) {
+    return Files.exists(pool.mounts.localPath(path), NOFOLLOW_LINKS);
+  }
+
+  private static String hiddenSiblingPath(String path, String item) {
+    return Path.of(path).resolveSibling("." + item).toString();
+  }
+
+  /**
+   * Deletes a directory recursively without following symbolic links. Entries are streamed, because
+   * there can be millions.
+   */
+  private static void deleteTree(Path top) throws IOException {
+    if (Files.isDirectory(top, NOFOLLOW_LINKS)) {
+      try (DirectoryStream<Path> entries = Files.newDirectoryStream(top)) {
+        for (Path entry : entries) {
+          deleteTree(entry);
+        }
+      } catch (DirectoryIteratorException e) {
+        throw e.getCause();
+      }
+    }
+    Files.delete(top);
+  }
+}

@@ -1,0 +1,227 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Performs changes to a ZFS replica that take several commands. One command first records the
+ * intent in the pool. Then {@link #completePendingChanges} carries the change out, either
+ * immediately or after a crash.
+ */
+final class ZfsReplicaLayout {
+  private static final Logger log = LoggerFactory.getLogger(ZfsReplicaLayout.class);
+
+  /**
+   * The ZFS property that marks a replica which became a preserved copy in its entirety. Its value
+   * is {@link #LATEST} or {@link #EARLIER}.
+   */
+  private static final String REPLACED_PROPERTY = "ssyncd:replaced";
+
+  private static final String LATEST = "latest";
+  private static final String EARLIER = "earlier";
+
+  private final ZfsPool pool;
+  private final ZfsDeletion deletion;
+  private final FileSystemCommand zfs;
+  private final String rewindPrefix;
+
+  ZfsReplicaLayout(ZfsPool pool) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+    this.deletion = new ZfsDeletion(pool);
+    this.rewindPrefix = pool.replica + ".to-";
+  }
+
+  /**
+   * Turns the replica into a preserved copy, and clones a new replica from the given generation.
+   */
+  void rewind(GenerationName to, long epoch) throws IOException {
+    zfs.run("rename", pool.replica, rewindPrefix + to.snapshotName());
+    completePendingChanges(epoch);
+  }
+
+  /**
+   * Turns the entire replica into a preserved copy, and marks it as the most recently replaced
+   * replica.
+   */
+  void preserveEntireReplica(long epoch) throws IOException {
+    for (String earlier : replacedReplicas()) {
+      zfs.run("set", REPLACED_PROPERTY + "=" + EARLIER, earlier);
+    }
+    zfs.run("set", REPLACED_PROPERTY + "=" + LATEST, pool.replica);
+    pool.preserve(pool.replica, epoch);
+  }
+
+  /**
+   * Returns the former replicas that were preserved in their entirety and have not been dropped.
+   */
+  List<String> replacedReplicas() throws IOException {
+    List<String> replaced = new ArrayList<>();
+    for (String name : pool.childNamesInCopies()) {
+      String dataset = pool.copies + "/" + name;
+      if (pool.copyNames.matches(name)
+          && !pool.getProperty(REPLACED_PROPERTY, dataset).equals("-")) {
+        replaced.add(dataset);
+      }
+    }
+    return replaced;
+  }
+
+  /**
+   * Returns the datasets of the replica that was most recently preserved in its entirety, or an
+   * empty list if there is none.
+   */
+  List<ZfsDatasetInfo> lastReplacedReplica() throws IOException {
+    for (String dataset : replacedReplicas()) {
+      if (pool.getProperty(REPLACED_PROPERTY, dataset).equals(LATEST)) {
+        return pool.listTree(dataset);
+      }
+    }
+    return List.of();
+  }
+
+  /**
+   * Renames the datasets of a received generation to their final paths, and moves all other
+   * datasets out of the replica.
+   *
+   * @param places maps each dataset's current name to its path in the replica
+   */
+  void arrange(GenerationName name, Map<String, String> places, long epoch) throws IOException {
+    for (Map.Entry<String, String> part : places.entrySet()) {
+      zfs.run(
+          "set",
+          ZfsPool.TARGET_PATH_PROPERTY + "=." + part.getValue(),
+          part.getKey() + "@" + name.snapshotName());
+    }
+    zfs.run("set", ZfsPool.COMPLETE_PROPERTY + "=" + name.snapshotName(), pool.incoming);
+    completePendingChanges(epoch);
+  }
+
+  void completePendingChanges(long epoch) throws IOException {
+    for (String name : pool.childNamesInCopies()) {
+      String dataset = pool.copies + "/" + name;
+      if (dataset.startsWith(rewindPrefix)) {
+        cloneAt(
+            dataset,
+            GenerationName.fromSnapshotName(dataset.substring(rewindPrefix.length()))
+                .orElseThrow());
+        pool.preserve(dataset, epoch);
+      } else if (dataset.equals(pool.incoming)) {
+        Optional<GenerationName> complete =
+            GenerationName.fromSnapshotName(pool.getProperty(ZfsPool.COMPLETE_PROPERTY, dataset));
+        if (complete.isPresent()) {
+          moveOutMisplacedParts(complete.get(), epoch);
+          moveInIncomingParts(complete.get());
+          deletion.discardIncoming(epoch);
+        }
+      }
+    }
+  }
+
+  /**
+   * Clones a dataset tree at a generation to form the new replica. Each clone is promoted, so that
+   * it owns the snapshots up to its origin and can receive incremental streams.
+   */
+  private void cloneAt(String old, GenerationName at) throws IOException {
+    for (ZfsDatasetInfo part : pool.listTree(old)) {
+      String clone = pool.replica + part.path();
+      if (part.snapshot(at).isEmpty() || !pool.exists(clone.substring(0, clone.lastIndexOf('/')))) {
+        continue;
+      }
+      if (!pool.exists(clone)) {
+        List<String> command = new ArrayList<>(List.of("clone"));
+        part.replicaProperties()
+            .forEach((name, value) -> command.addAll(List.of("-o", name + "=" + value)));
+        command.addAll(List.of(part.snapshotName(at), clone));
+        zfs.run(command);
+      }
+      zfs.run("promote", clone);
+    }
+    for (ZfsDatasetInfo part : pool.listTree(old)) {
+      if (pool.exists(pool.replica + part.path())) {
+        new ZfsHostProperties(zfs).transferProperties(part.name(), pool.replica + part.path());
+      }
+    }
+  }
+
+  /**
+   * Moves every dataset out of the replica unless the dataset and all of its ancestors are already
+   * at their final paths.
+   */
+  private void moveOutMisplacedParts(GenerationName name, long epoch) throws IOException {
+    Set<String> staying = new HashSet<>(Set.of(pool.copies));
+    Deque<ZfsDatasetInfo> leaving = new ArrayDeque<>();
+    Set<String> notInGeneration = new HashSet<>();
+    for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
+      Optional<String> place = part.snapshot(name).map(SnapshotOrBookmark::targetPath);
+      if (place.isEmpty()) {
+        notInGeneration.add(part.name());
+      }
+      if (place.equals(Optional.of(part.path())) && staying.contains(parent(part))) {
+        staying.add(part.name());
+      } else {
+        leaving.push(part);
+      }
+    }
+    for (ZfsDatasetInfo part : leaving) {
+      if (!notInGeneration.contains(part.name())) {
+        zfs.run("rename", part.name(), pool.incoming + "/" + part.guid());
+      } else if (part.path().isEmpty()) {
+        preserveEntireReplica(epoch);
+      } else if (!notInGeneration.contains(parent(part))) {
+        retireRemovedChild(part, epoch);
+      }
+    }
+  }
+
+  /**
+   * Moves out a child dataset that the live dataset no longer has. Snapshot retention deletes it
+   * later, unless it has local changes and becomes a preserved copy.
+   */
+  private void retireRemovedChild(ZfsDatasetInfo top, long epoch) throws IOException {
+    for (ZfsDatasetInfo part : pool.listTree(top.name())) {
+      List<String> changes = deletion.findUnsnapshottedChanges(part);
+      if (!changes.isEmpty()) {
+        log.warn(
+            "ssyncd keeps {} as a preserved copy, which is not replicated, because {}.",
+            top.name(),
+            String.join(", and ", changes));
+        pool.preserve(top.name(), epoch);
+        return;
+      }
+    }
+    zfs.run(
+        "rename",
+        top.name(),
+        pool.copies + "/" + pool.copyNames.newRemovedChildName(epoch, pool.childNamesInCopies()));
+  }
+
+  private void moveInIncomingParts(GenerationName name) throws IOException {
+    SortedMap<String, String> byPlace = new TreeMap<>();
+    for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
+      part.snapshot(name)
+          .map(SnapshotOrBookmark::targetPath)
+          .ifPresent(place -> byPlace.put(place, part.name()));
+    }
+    for (Map.Entry<String, String> part : byPlace.entrySet()) {
+      zfs.run("rename", part.getValue(), pool.replica + part.getKey());
+    }
+  }
+
+  private static String parent(ZfsDatasetInfo part) {
+    return part.name().substring(0, part.name().lastIndexOf('/'));
+  }
+}

@@ -1,0 +1,154 @@
+package io.ssyncd.data.stream;
+
+import io.ssyncd.data.DatasetException;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.Socket;
+import java.time.Duration;
+import javax.net.ssl.SSLSocket;
+
+/**
+ * A connection on the dataset port, which carries one request and its response at a time.
+ *
+ * <pre>
+ * question: length i32 | bytes
+ * answer:   chunk* | (-1 i32, length of all i64  or  -2 i32, refused u8, text)
+ * chunk:    length i32 up to 64 KiB | bytes; an empty one says "still at it"
+ * </pre>
+ *
+ * An empty chunk is a keep-alive.
+ */
+final class DatasetConnection {
+  /**
+   * The read timeout for the handshake and for short requests. A busy server sends keep-alives
+   * within this time.
+   */
+  static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(5);
+
+  /** The maximum time without data during a transfer stream or between two requests. */
+  static final Duration IDLE_TIMEOUT = Duration.ofSeconds(60);
+
+  private static final int MAX_CHUNK_BYTES = 64 * 1024;
+  private static final int END = -1;
+  private static final int FAILED = -2;
+
+  private final Socket tcpSocket;
+  private final DataInputStream in;
+  private final DataOutputStream out;
+  private final String member;
+  private volatile long lastActivityNanos = System.nanoTime();
+
+  /** Receives the chunks of a response. */
+  interface ChunkConsumer {
+    void accept(byte[] bytes, int length) throws IOException;
+  }
+
+  DatasetConnection(Socket tcpSocket, SSLSocket socket, String member) throws IOException {
+    this.tcpSocket = tcpSocket;
+    this.in = new DataInputStream(socket.getInputStream());
+    this.out =
+        new DataOutputStream(
+            new BufferedOutputStream(socket.getOutputStream(), MAX_CHUNK_BYTES + Integer.BYTES));
+    this.member = member;
+  }
+
+  /** Returns the name of the member at the other end. */
+  String member() {
+    return member;
+  }
+
+  /**
+   * Returns the underlying TCP socket. Closing it aborts the connection immediately, whereas
+   * closing the TLS socket would wait for a blocked writer.
+   */
+  Socket tcpSocket() {
+    return tcpSocket;
+  }
+
+  boolean isIdleFor(Duration time) {
+    return System.nanoTime() - lastActivityNanos > time.toNanos();
+  }
+
+  void sendRequest(byte[] request, Duration readTimeout, ChunkConsumer to) throws IOException {
+    tcpSocket.setSoTimeout((int) readTimeout.toMillis());
+    writeChunk(request, 0, request.length);
+    byte[] bytes = new byte[MAX_CHUNK_BYTES];
+    long all = 0;
+    for (int length = in.readInt(); length != END; length = in.readInt()) {
+      if (length == FAILED) {
+        boolean refused = in.readBoolean();
+        throw new DatasetException(
+            refused ? DatasetException.Reason.REFUSED : DatasetException.Reason.FAILED,
+            member + ": " + in.readUTF());
+      }
+      in.readFully(bytes, 0, requireValidLength(length));
+      to.accept(bytes, length);
+      all += length;
+    }
+    if (in.readLong() != all) {
+      throw new IOException("the response from " + member + " is incomplete");
+    }
+    lastActivityNanos = System.nanoTime();
+  }
+
+  /** Serves requests until the peer disconnects, which causes an {@link java.io.EOFException}. */
+  void serve(DatasetStreamServer.Handler handler) throws IOException {
+    tcpSocket.setSoTimeout((int) IDLE_TIMEOUT.toMillis());
+    while (true) {
+      byte[] request = new byte[requireValidLength(in.readInt())];
+      in.readFully(request);
+      lastActivityNanos = System.nanoTime();
+      ResponseStream response = new ResponseStream();
+      try {
+        handler.handle(member, request, response);
+        out.writeInt(END);
+        out.writeLong(response.length);
+      } catch (IOException e) {
+        out.writeInt(FAILED);
+        out.writeBoolean(DatasetException.reasonOf(e) == DatasetException.Reason.REFUSED);
+        out.writeUTF(String.valueOf(e.getMessage()));
+      }
+      out.flush();
+    }
+  }
+
+  private void writeChunk(byte[] bytes, int from, int length) throws IOException {
+    out.writeInt(requireValidLength(length));
+    out.write(bytes, from, length);
+    out.flush();
+    lastActivityNanos = System.nanoTime();
+  }
+
+  private static int requireValidLength(int length) throws IOException {
+    if (length < 0 || length > MAX_CHUNK_BYTES) {
+      throw new IOException(
+          "the dataset stream has a chunk with an invalid length of " + length + " bytes");
+    }
+    return length;
+  }
+
+  private final class ResponseStream extends OutputStream {
+    private long length;
+
+    @Override
+    public void write(int one) throws IOException {
+      write(new byte[] {(byte) one}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] bytes, int from, int count) throws IOException {
+      for (int done = 0; done < count; done += MAX_CHUNK_BYTES) {
+        writeChunk(bytes, from + done, Math.min(MAX_CHUNK_BYTES, count - done));
+      }
+      length += count;
+    }
+
+    @Override
+    public void flush() throws IOException {
+      writeChunk(new byte[0], 0, 0);
+    }
+  }
+}

@@ -1,0 +1,122 @@
+package io.ssyncd.data.stream;
+
+import io.ssyncd.log.tls.Credentials;
+import io.ssyncd.log.tls.CredentialsException;
+import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.log.tls.TlsFiles;
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sets up mutual TLS 1.3 with this member's certificate files, and reloads the files when they
+ * change. Thread-safe.
+ */
+public final class DatasetTls {
+  private static final Logger log = LoggerFactory.getLogger(DatasetTls.class);
+
+  /**
+   * ChaCha20 is preferred, because it is faster than AES without the C2 JIT compiler, which the
+   * daemon disables.
+   */
+  private static final String[] CIPHERS = {
+    "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"
+  };
+
+  private final TlsFiles files;
+  private final MemberName self;
+  private String fingerprint = "";
+  private @Nullable SSLContext context;
+
+  /** Creates the TLS setup. The files are first read at the first handshake. */
+  public DatasetTls(TlsFiles files, MemberName self) {
+    this.files = files;
+    this.self = self;
+  }
+
+  /** Performs the client's TLS handshake. The peer may be any member of this cluster. */
+  DatasetConnection openAsClient(Socket tcpSocket) throws IOException {
+    return handshake(tcpSocket, /* client= */ true);
+  }
+
+  /** Performs the server's TLS handshake. The peer may be any member of this cluster. */
+  DatasetConnection openAsServer(Socket tcpSocket) throws IOException {
+    return handshake(tcpSocket, /* client= */ false);
+  }
+
+  private DatasetConnection handshake(Socket tcpSocket, boolean client) throws IOException {
+    tcpSocket.setTcpNoDelay(true);
+    tcpSocket.setSoTimeout((int) DatasetConnection.RESPONSE_TIMEOUT.toMillis());
+
+    SSLSocket socket =
+        (SSLSocket)
+            context().getSocketFactory().createSocket(tcpSocket, null, tcpSocket.getPort(), true);
+    socket.setUseClientMode(client);
+    socket.setNeedClientAuth(true);
+    socket.setEnabledProtocols(new String[] {"TLSv1.3"});
+    socket.setEnabledCipherSuites(CIPHERS);
+    socket.startHandshake();
+    try {
+      X509Certificate peerCertificate =
+          (X509Certificate) socket.getSession().getPeerCertificates()[0];
+      peerCertificate
+          .checkValidity(); // Check the expiry explicitly, because resuming a TLS session skips
+      // certificate validation.
+      MemberName peer = MemberName.of(peerCertificate);
+      if (!peer.cluster().equals(self.cluster())) {
+        throw new IOException(peer + " belongs to another cluster");
+      }
+      return new DatasetConnection(tcpSocket, socket, peer.member());
+    } catch (CertificateException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private synchronized SSLContext context() throws IOException {
+    String now = files.fingerprint();
+    if (context == null || !now.equals(fingerprint)) {
+      fingerprint = now;
+      try {
+        context = load();
+      } catch (CredentialsException | GeneralSecurityException e) {
+        if (context == null) {
+          throw new IOException(e.getMessage(), e);
+        }
+        log.warn(
+            "Cannot reload the TLS certificate for data.port. The current certificate stays in use:"
+                + " {}",
+            e.getMessage());
+      }
+    }
+    return context;
+  }
+
+  private SSLContext load() throws CredentialsException, GeneralSecurityException, IOException {
+    Credentials credentials = Credentials.load(files, self);
+    KeyStore store =
+        KeyStore.getInstance(
+            "JKS"); // The key store exists only in memory. JKS is used because PKCS12 would take
+    // about a second.
+    store.load(null, null);
+    store.setKeyEntry(
+        "member",
+        credentials.key(),
+        new char[0],
+        credentials.chain().toArray(X509Certificate[]::new));
+    KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+    keys.init(store, new char[0]);
+    SSLContext made = SSLContext.getInstance("TLS");
+    made.init(keys.getKeyManagers(), new TrustManager[] {credentials.trust()}, null);
+    return made;
+  }
+}

@@ -1,0 +1,136 @@
+package io.ssyncd.data.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.SnapshotRetention;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class DatasetCatalogueTest {
+  private static final long MINUTE = 60_000;
+  private static final int DAY = 24 * 60;
+  private static final SnapshotRetention NEWEST = new SnapshotRetention(0, 0, 0, 0);
+  private static final DatasetCatalogue STARTED =
+      new DatasetCatalogue(7, "a", "id", "", List.of(at(1)), new TreeMap<>());
+
+  /** The generation of that minute. */
+  private static Generation at(long minute) {
+    return new Generation(
+        new DatasetSnapshot(new GenerationName(7, minute), "id" + minute, 0),
+        minute * MINUTE,
+        minute * MINUTE,
+        minute);
+  }
+
+  /** A generation each minute, while b is away. */
+  private static DatasetCatalogue after(
+      int minutes, DatasetCatalogue from, SnapshotRetention keep) {
+    DataConfig config =
+        new DataConfig(1, Duration.ofMinutes(1), keep, Duration.ofDays(1), 0, 0, 1, List.of());
+    DatasetCatalogue now = from;
+    for (int minute = 2; minute <= minutes; minute++) {
+      now =
+          now.withNewest(at(minute))
+              .afterRetention(
+                  config,
+                  List.of(new ClusterLink.Member("b", false, false, false, false)),
+                  minute * MINUTE);
+    }
+    return now;
+  }
+
+  @Test
+  void keepsNewestGenerationOfEachRetentionPeriod() {
+
+    DatasetCatalogue later = after(2 * DAY + 70, STARTED, new SnapshotRetention(0, 2, 2, 2));
+
+    assertThat(later.generations())
+        .containsExactly(at(2 * DAY - 1), at(2 * DAY + 59), at(2 * DAY + 69), at(2 * DAY + 70));
+  }
+
+  @Test
+  void clockJumpOfOneYearPrunesOnlyOneGeneration() {
+    assertThat(
+            new SnapshotRetention(0, 3, 0, 0)
+                .selectRetained(List.of(at(1), at(2), at(3), at(365 * DAY))))
+        .hasSize(3)
+        .doesNotContain(at(1).name());
+  }
+
+  @Test
+  void keepsAbsentMembersBaseUntilTimeoutAndRemembersItAfterwards() {
+    DatasetCatalogue held = STARTED.withReplicaReport("b", at(1), null, MINUTE);
+
+    assertThat(after(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
+        .hasSize(64)
+        .contains(at(1));
+    DatasetCatalogue late = after(DAY + 2, held, NEWEST);
+    assertThat(late.generations()).containsExactly(at(DAY + 2));
+    assertThat(late.newestHeldBy("b")).isEqualTo(at(1));
+  }
+
+  @Test
+  void keepsGenerationThatIsBeingTransferred() {
+    assertThat(after(9, STARTED.withReplicaReport("b", null, at(1), MINUTE), NEWEST).generations())
+        .containsExactly(at(1), at(9));
+  }
+
+  @Test
+  void aCopyOfUnchangedDataDoesNotAge() {
+    Generation still = new Generation(at(1).snapshot(), MINUTE, 9 * MINUTE, 1);
+
+    assertThat(
+            STARTED.withReplicaReport("b", at(1), null, MINUTE).withNewest(still).newestHeldBy("b"))
+        .isEqualTo(still);
+  }
+
+  @Test
+  void failoverMarksNewerReplicasAsDivergedAndNamesThem() {
+    DatasetCatalogue before =
+        STARTED
+            .withNewest(at(2))
+            .withReplicaReport("b", at(1), at(2), 0)
+            .withReplicaReport("c", at(2), null, 0);
+
+    DatasetCatalogue next = before.afterTakeover(8, "b", "other", at(1), 2 * MINUTE);
+
+    assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
+    assertThat(next.lineage()).containsOnly(at(1));
+    assertThat(next.replicas()).containsOnlyKeys("a", "c");
+    assertThat(next.replicas().values()).allMatch(DatasetCatalogue.ReplicaState::diverged);
+  }
+
+  @Test
+  void appliesEntryOnceAndOnlyInCurrentEpoch() throws IOException {
+    DatasetCatalogueTable table = new DatasetCatalogueTable();
+    DatasetCatalogue next = STARTED.withNewest(at(2)).withReplicaReport("b", at(1), at(2), 5);
+    byte[] first = DatasetCatalogueTable.encodeEntry("www", null, STARTED);
+    byte[] second = DatasetCatalogueTable.encodeEntry("www", STARTED, next);
+
+    assertThat(table.apply(first, 7)).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(first, 7)).isEqualTo(Outcome.DUPLICATE);
+    assertThat(table.apply(second, 8)).isEqualTo(Outcome.STALE_EPOCH);
+    assertThat(table.apply(Arrays.copyOf(second, 40), 7)).isEqualTo(Outcome.MALFORMED);
+    assertThat(table.apply(second, 7)).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(first, 7)).isEqualTo(Outcome.CONFLICT);
+    assertThatThrownBy(() -> table.apply(new byte[] {2}, 7))
+        .isInstanceOf(UnsupportedEntryException.class);
+
+    DatasetCatalogueTable restored = new DatasetCatalogueTable();
+    restored.restore(table.snapshot());
+    assertThat(restored.get("www")).isEqualTo(next);
+    assertThat(restored.digest()).isEqualTo(table.digest());
+  }
+}

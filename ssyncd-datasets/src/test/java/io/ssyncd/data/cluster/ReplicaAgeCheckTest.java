@@ -1,0 +1,112 @@
+package io.ssyncd.data.cluster;
+
+import static io.ssyncd.node.Readiness.State.CATCHING_UP;
+import static io.ssyncd.node.Readiness.State.NOT_READY;
+import static io.ssyncd.node.Readiness.State.READY;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** The copy on b of a set that is live on a, whose clock says 1970. The interval is a minute. */
+class ReplicaAgeCheckTest {
+  private final ReplicaAgeCheck age = new ReplicaAgeCheck(Duration.ofMinutes(1));
+  private DatasetCatalogue catalogue =
+      new DatasetCatalogue(7, "a", "id", "", List.of(generation(1, 0)), new TreeMap<>())
+          .withReplicaReport("b", generation(1, 0), null, 0);
+  private long pulled;
+  private boolean failing;
+
+  private static Generation generation(long number, long currentSeconds) {
+    return new Generation(
+        new DatasetSnapshot(new GenerationName(7, number), "id" + number, 0),
+        0,
+        currentSeconds * 1000,
+        0);
+  }
+
+  private Readiness.State at(long seconds) {
+    return age.evaluate(catalogue, "b", pulled, failing, TimeUnit.SECONDS.toNanos(seconds)).state();
+  }
+
+  private void completeTransfer() {
+    catalogue = catalogue.withReplicaReport("b", catalogue.newest(), null, 0);
+  }
+
+  @Test
+  void anIdleDatasetIsReadyWhileTheLeaderConfirmsIt() {
+    for (int second = 0; second <= 600; second += 60) {
+      catalogue = catalogue.withNewest(generation(1, second));
+      assertThat(at(second)).isEqualTo(READY);
+      assertThat(at(second + 59)).isEqualTo(READY);
+    }
+    assertThat(at(700)).isEqualTo(NOT_READY);
+    assertThat(age.evaluate(catalogue, "a", 0, false, Long.MAX_VALUE / 2))
+        .isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void oneTransferMayTakeAsLongAsItMakesProgress() {
+    catalogue =
+        catalogue.withNewest(generation(2, 3600)); // The leader's clock has stepped forward.
+    for (int second = 60; second < 115; second += 5) {
+      pulled++;
+      assertThat(at(second)).isEqualTo(READY);
+    }
+  }
+
+  @Test
+  void aStalledTransferIsNotReadyUntilItCompletes() {
+    catalogue = catalogue.withNewest(generation(2, 60));
+    assertThat(at(60)).isEqualTo(READY);
+    assertThat(at(80)).isEqualTo(NOT_READY);
+    pulled++;
+    assertThat(at(81)).isEqualTo(CATCHING_UP);
+    completeTransfer();
+    assertThat(at(82)).isEqualTo(READY);
+  }
+
+  @Test
+  void transfersThatKeepFailingAreNoProgress() {
+    catalogue = catalogue.withNewest(generation(2, 60));
+    failing = true;
+    assertThat(at(60)).isEqualTo(READY);
+    pulled++;
+    assertThat(at(80)).isEqualTo(NOT_READY);
+  }
+
+  @Test
+  void aMemberThatWasAwayCatchesUp() {
+    catalogue = catalogue.withNewest(generation(30, 1800));
+    assertThat(at(0)).isEqualTo(CATCHING_UP);
+    completeTransfer();
+    assertThat(at(1)).isEqualTo(READY);
+  }
+
+  private void confirmAt(long... seconds) {
+    for (long second : seconds) {
+      catalogue = catalogue.withNewest(generation(1, second));
+      assertThat(at(second)).isEqualTo(READY);
+    }
+  }
+
+  @Test
+  void aLeadersLongerIntervalIsLearned() {
+    confirmAt(0, 300, 600);
+    assertThat(at(899)).isEqualTo(READY);
+    assertThat(at(920)).isEqualTo(NOT_READY);
+  }
+
+  @Test
+  void oneOutageDoesNotExtendTheInterval() {
+    confirmAt(0, 60, 3600);
+    assertThat(at(3680)).isEqualTo(NOT_READY);
+  }
+}

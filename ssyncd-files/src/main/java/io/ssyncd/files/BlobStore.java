@@ -1,0 +1,64 @@
+package io.ssyncd.files;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.Collection;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+
+/**
+ * A content-addressed store for file contents and manifests on this host's disk. Thread-safe;
+ * methods block.
+ */
+public interface BlobStore {
+  /** Stores a sequence of blobs. They are available once the batch is closed. Not thread-safe. */
+  interface Batch extends Closeable {
+    /**
+     * Stores a blob after verifying its hash. The blob becomes durable when a tree that contains it
+     * is collected or staged.
+     *
+     * @throws IOException on an I/O error, a hash mismatch, or too little free disk space
+     */
+    void put(Hash expectedHash, InputStream from) throws IOException;
+  }
+
+  Batch newBatch();
+
+  /** Stores a single blob after verifying its hash. */
+  default void put(Hash expectedHash, InputStream from) throws IOException {
+    try (Batch one = newBatch()) {
+      one.put(expectedHash, from);
+    }
+  }
+
+  /** Returns whether the complete blob is stored. */
+  default boolean has(Hash hash) {
+    return size(hash) >= 0;
+  }
+
+  /** Returns the hashes that are not stored, in the given order. */
+  List<Hash> findMissing(Collection<Hash> hashes);
+
+  /**
+   * Reads part of a blob. The result is shorter than requested only at the end of the blob.
+   *
+   * @throws IOException on an I/O error, or if the blob is not stored
+   */
+  byte[] read(Hash hash, long offset, int maxBytes) throws IOException;
+
+  /** Marks blobs to be verified before their next use. A corrupt blob then counts as missing. */
+  void markForVerification(Collection<Hash> hashes);
+
+  /** Returns the blob's length in bytes, or -1 if it is not stored. */
+  long size(Hash hash);
+
+  /**
+   * Throttles the CPU and disk use of this store, and of the trees that use it, whenever {@code
+   * traffic} returns true.
+   */
+  void throttleWhile(BooleanSupplier hasTraffic);
+
+  /** Deletes all blobs except the given ones. */
+  void retainOnly(Collection<Hash> referenced) throws IOException;
+}

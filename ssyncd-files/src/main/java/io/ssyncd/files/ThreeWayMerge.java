@@ -1,0 +1,144 @@
+package io.ssyncd.files;
+
+import io.ssyncd.files.TreeEntry.Type;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Merges an incoming version into a member's directory with a three-way merge, path by path.
+ *
+ * <p>Merging a partly updated directory again gives the same result, so an interrupted installation
+ * can be repeated.
+ */
+public final class ThreeWayMerge {
+  private static final int GROUP_AND_OTHERS = 0077;
+
+  private ThreeWayMerge() {}
+
+  /**
+   * Returns what the directory should hold: the incoming version, plus the local edits that do not
+   * conflict with it. The incoming version wins a conflict, and an edit wins against a deletion.
+   *
+   * @param base the version that the directory held last
+   * @param local the directory's current entries
+   */
+  public static Manifest mergeTrees(
+      Map<String, TreeEntry> base,
+      Map<String, TreeEntry> local,
+      Map<String, TreeEntry> incoming,
+      EditHistory history) {
+    Set<String> paths = new HashSet<>(local.keySet());
+    paths.addAll(incoming.keySet());
+    Map<String, TreeEntry> merged = new HashMap<>();
+    for (String path : paths) {
+      TreeEntry entry = mergeEntry(base.get(path), local.get(path), incoming.get(path), history);
+      if (entry != null) {
+        merged.put(path, entry);
+      }
+    }
+    // Restore the parent directories of each entry that the incoming version changed, even if they
+    // were deleted or replaced locally.
+    for (TreeEntry entry : incoming.values()) {
+      if (!sameContent(entry, base.get(entry.path()))
+          && sameContent(entry, merged.get(entry.path()))) {
+        for (String at = TreeRules.parent(entry.path()); !at.isEmpty(); at = TreeRules.parent(at)) {
+          if (!isDirectory(merged.get(at))) {
+            merged.put(at, Objects.requireNonNull(incoming.get(at)));
+          }
+        }
+      }
+    }
+    // Keep the parent directories of a local edit, unless the incoming version replaced one with a
+    // file or link.
+    for (String path : List.copyOf(merged.keySet())) {
+      if (isBelowFile(path, merged)) {
+        merged.remove(path);
+      } else {
+        for (String at = TreeRules.parent(path); !at.isEmpty(); at = TreeRules.parent(at)) {
+          merged.computeIfAbsent(at, up -> local.getOrDefault(up, incoming.get(up)));
+        }
+      }
+    }
+    return Manifest.of(merged.values());
+  }
+
+  private static @Nullable TreeEntry mergeEntry(
+      @Nullable TreeEntry base,
+      @Nullable TreeEntry local,
+      @Nullable TreeEntry incoming,
+      EditHistory history) {
+    boolean keepsLocal =
+        !sameContent(local, base)
+            && !sameContent(local, incoming)
+            && (incoming == null || sameContent(incoming, base) || history.contains(incoming));
+    TreeEntry content = keepsLocal ? local : incoming;
+    if (local == null || incoming == null || content == null || local.type() != incoming.type()) {
+      return content;
+    }
+    if (base == null || base.type() != content.type()) {
+      // Both members created the path. The local mode restricts the result only if the content is
+      // the same, because that mode was chosen for the local content.
+      return sameContent(local, incoming)
+          ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
+          : content;
+    }
+    // Take owner, group and mode from one side, because a mixture could grant access that neither
+    // side granted. Local content that is kept also keeps the permissions that its author chose.
+    boolean accessChangedLocally = keepsLocal && !sameAccess(local, base);
+    TreeEntry access = accessChangedLocally || sameAccess(incoming, base) ? local : incoming;
+    int revoked = GROUP_AND_OTHERS & base.mode() & ~(local.mode() & incoming.mode());
+    return withAccess(content, access, revoked);
+  }
+
+  /**
+   * Returns the content with the owner, group and mode of {@code access}.
+   *
+   * @param revoked the permission bits that either side has removed, which stay removed
+   */
+  private static TreeEntry withAccess(TreeEntry content, TreeEntry access, int revoked) {
+    return new TreeEntry(
+        content.path(),
+        content.type(),
+        access.mode() & ~revoked,
+        access.owner(),
+        access.group(),
+        content.modifiedMs(),
+        content.size(),
+        content.hash(),
+        content.target());
+  }
+
+  /** Returns whether both are absent, or have the same type and the same bytes or link target. */
+  public static boolean sameContent(@Nullable TreeEntry one, @Nullable TreeEntry other) {
+    if (one == null || other == null) {
+      return one == null && other == null;
+    }
+    return one.type() == other.type()
+        && Objects.equals(one.hash(), other.hash())
+        && Objects.equals(one.target(), other.target());
+  }
+
+  private static boolean sameAccess(TreeEntry one, TreeEntry other) {
+    return one.mode() == other.mode()
+        && one.owner().equals(other.owner())
+        && one.group().equals(other.group());
+  }
+
+  private static boolean isDirectory(@Nullable TreeEntry entry) {
+    return entry != null && entry.type() == Type.DIRECTORY;
+  }
+
+  private static boolean isBelowFile(String path, Map<String, TreeEntry> entries) {
+    for (String at = TreeRules.parent(path); !at.isEmpty(); at = TreeRules.parent(at)) {
+      if (entries.containsKey(at) && !isDirectory(entries.get(at))) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

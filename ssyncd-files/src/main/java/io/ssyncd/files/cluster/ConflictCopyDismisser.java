@@ -1,0 +1,60 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Dismissal;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Dismisses a file set's conflict copies on every member that reports some. No quorum is needed.
+ */
+final class ConflictCopyDismisser {
+  private ConflictCopyDismisser() {}
+
+  static CompletableFuture<List<Dismissal>> run(LocalFileSets sets, String set) {
+    if (!sets.peers().setNames().contains(set)) {
+      throw new IllegalArgumentException("no member has a file set named " + set);
+    }
+    // Poll the members first, so that the request reaches every member that currently reports
+    // conflict copies.
+    return sets.peers()
+        .refresh()
+        .thenCompose(refreshed -> dismissAll(sets, set))
+        .thenCompose(results -> sets.peers().refresh().thenApply(refreshed -> results));
+  }
+
+  private static CompletableFuture<List<Dismissal>> dismissAll(LocalFileSets sets, String set) {
+    List<CompletableFuture<Dismissal>> results =
+        sets.shared().link().members().stream()
+            .filter(member -> reportedCopyCount(sets, member, set) > 0)
+            .map(member -> dismiss(sets, member, set))
+            .toList();
+    return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
+        .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
+  }
+
+  private static int reportedCopyCount(LocalFileSets sets, ClusterLink.Member member, String set) {
+    FileSetMemberState state = sets.peers().state(member, set);
+    return state == null ? 0 : state.displaced().count();
+  }
+
+  private static CompletableFuture<Dismissal> dismiss(
+      LocalFileSets sets, ClusterLink.Member member, String set) {
+    int reported = reportedCopyCount(sets, member, set);
+    Bytes request = FileSetPeerRequest.dismiss(set).encode();
+    CompletableFuture<byte[]> response =
+        member.self()
+            ? sets.requestHandler().handle(member.name(), request.toArray())
+            : sets.shared().link().ask(member.name(), request);
+    return response
+        .thenApply(bytes -> new Dismissal(member.name(), ByteBuffer.wrap(bytes).getInt(), null))
+        .exceptionally(
+            error ->
+                new Dismissal(
+                    member.name(),
+                    reported,
+                    FileSetContext.remoteErrorMessage(member.name(), error)));
+  }
+}

@@ -1,0 +1,99 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.UndoneChanges;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A member's report of its undismissed conflict copies for one file set. It is encoded as {@code
+ * count i32 | n u8 | text[n]}.
+ *
+ * @param count the number of copies
+ * @param newest one line for each of the newest copies, with the file, the reason and the copy's
+ *     path
+ */
+record ConflictCopyReport(int count, List<String> newest) {
+  static final ConflictCopyReport NONE = new ConflictCopyReport(0, List.of());
+
+  /** The maximum number of conflict copies that a report lists individually. */
+  static final int MAX_LISTED_COPIES = 20;
+
+  /**
+   * The size limit for a report's lines, so that the reports of 32 file sets fit into one response.
+   * The first line may exceed it.
+   */
+  private static final int MAX_BYTES = 4_000;
+
+  private static final int MAX_LINE_CHARS = 2_500;
+
+  ConflictCopyReport {
+    newest = List.copyOf(newest);
+  }
+
+  /**
+   * Summarizes the conflict copies of the file set in {@code root}. The list must be ordered oldest
+   * first.
+   */
+  static ConflictCopyReport of(Path root, List<DisplacedEdit> copies) {
+    List<String> lines = new ArrayList<>();
+    int bytes = 0;
+    for (int at = copies.size() - 1; at >= 0 && lines.size() < MAX_LISTED_COPIES; at--) {
+      String line = printable(describe(root, copies.get(at)));
+      bytes += line.getBytes(StandardCharsets.UTF_8).length;
+      if (bytes > MAX_BYTES && !lines.isEmpty()) {
+        break;
+      }
+      lines.add(line);
+    }
+    return new ConflictCopyReport(copies.size(), lines);
+  }
+
+  private static String describe(Path root, DisplacedEdit each) {
+    if (each.hasCopy()) {
+      return "the edit of "
+          + each.path()
+          + " was overwritten because "
+          + each.reason()
+          + ". The conflict copy is "
+          + root
+          + "/"
+          + each.copy();
+    }
+    String change =
+        each.undone().equals(UndoneChanges.DELETED)
+            ? "the deletion of " + each.path()
+            : "the change of " + each.path() + " to " + each.undone();
+    return change
+        + " was undone because "
+        + each.reason()
+        + ". Repeat the change if you still need it";
+  }
+
+  private static String printable(String text) {
+    return text.substring(0, Math.min(text.length(), MAX_LINE_CHARS))
+        .replaceAll("[\\p{Cc}\\p{Cf}]", "?");
+  }
+
+  void write(DataOutputStream out) throws IOException {
+    out.writeInt(count);
+    out.writeByte(newest.size());
+    for (String line : newest) {
+      out.writeUTF(line);
+    }
+  }
+
+  static ConflictCopyReport read(DataInputStream in) throws IOException {
+    int count = in.readInt();
+    List<String> lines = new ArrayList<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      lines.add(printable(in.readUTF()));
+    }
+    return new ConflictCopyReport(count, lines);
+  }
+}

@@ -1,0 +1,110 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reports this member's conflict copies for one file set, and deletes those whose content has since
+ * been published in a proven version. Runs on the file set's thread.
+ */
+final class ConflictCopyTracker {
+  private static final Logger log = LoggerFactory.getLogger(ConflictCopyTracker.class);
+
+  private final LocalTree tree;
+  private final FileSetContext shared;
+
+  /** The proven versions that every copy in {@link #copies} has been compared with. */
+  private final Set<Long> compared = new HashSet<>();
+
+  private List<DisplacedEdit> copies = List.of();
+  private ConflictCopyReport report = ConflictCopyReport.NONE;
+  private long retryNanos = System.nanoTime();
+
+  ConflictCopyTracker(LocalTree tree, FileSetContext shared) {
+    this.tree = tree;
+    this.shared = shared;
+  }
+
+  ConflictCopyReport report() {
+    return report;
+  }
+
+  /** Reloads the list of conflict copies from disk, without contacting other members. */
+  void load() {
+    List<DisplacedEdit> now;
+    try {
+      now = tree.displacedEdits();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    if (!now.equals(copies)) {
+      copies = now;
+      report = ConflictCopyReport.of(tree.set().path(), now);
+      compared.clear();
+      retryNanos = System.nanoTime();
+    }
+  }
+
+  /**
+   * Deletes the conflict copies whose content is in a proven version, including versions that this
+   * member never installed.
+   */
+  void update() {
+    load();
+    if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
+      return;
+    }
+    long oldestBase = copies.stream().mapToLong(DisplacedEdit::base).min().orElseThrow();
+    List<FileSetVersion> proven =
+        shared.table().historyOf(tree.set().name()).all().stream()
+            .filter(
+                each -> each.state() == FileSetVersion.State.PROVEN && each.number() >= oldestBase)
+            .toList();
+    compared.retainAll(proven.stream().map(FileSetVersion::number).toList());
+    for (FileSetVersion version : proven) {
+      if (compared.contains(version.number()) || compareWith(version)) {
+        compared.add(version.number());
+      } else {
+        retryNanos = System.nanoTime() + shared.tuning().stateRefreshInterval().toNanos();
+      }
+    }
+    load();
+  }
+
+  private boolean compareWith(FileSetVersion version) {
+    String name = tree.set().name();
+    try {
+      Manifest manifest =
+          shared.fetch().fetchManifest(name, version.manifest(), version.author()).manifest();
+      return tree.releaseCopiesIn(version.number(), manifest);
+    } catch (IOException e) {
+      log.debug(
+          "File set {}: cannot compare the conflict copies with version {}.",
+          name,
+          version.number(),
+          e);
+      return false;
+    }
+  }
+
+  /** Stops reporting all conflict copies, and returns how many there were. */
+  int dismiss() throws IOException {
+    List<DisplacedEdit> dismissed = tree.displacedEdits();
+    tree.dismiss();
+    log.info(
+        "File set {}: an operator dismissed {} conflict copies.",
+        tree.set().name(),
+        dismissed.size());
+    load();
+    return dismissed.size();
+  }
+}

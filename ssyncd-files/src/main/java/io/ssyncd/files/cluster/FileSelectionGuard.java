@@ -1,0 +1,97 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Blocks publishing while the members' settings select different files, because a member deletes
+ * selected files that a version lacks. Only the file set's thread uses this class.
+ *
+ * <p>With the {@code only} setting, most of a directory could be deleted, and release 1.0.0 does
+ * not know that setting. Every member must therefore have reported the same selection, even one
+ * that is currently unreachable. The reports are stored, so that a restart during another member's
+ * outage does not block publishing.
+ */
+final class FileSelectionGuard {
+  private final FileSet set;
+  private final FileSetSettingsDigest own;
+  private final ClusterLink link;
+  private final FileSetPeerStates peers;
+  private final FileSetStateFile memory;
+
+  FileSelectionGuard(
+      FileSet set, ClusterLink link, FileSetPeerStates peers, FileSetStateFile memory) {
+    this.set = set;
+    this.own = FileSetSettingsDigest.of(set);
+    this.link = link;
+    this.peers = peers;
+    this.memory = memory;
+  }
+
+  private List<ClusterLink.Member> otherMembers() {
+    return FileSetPeerStates.members(link, set).stream().filter(member -> !member.self()).toList();
+  }
+
+  private boolean hasDifferentSelection(ClusterLink.Member member) {
+    FileSetMemberState memberState = peers.state(member, set.name());
+    return memberState != null && memberState.setup().selectionHash() != own.selectionHash();
+  }
+
+  /** Stores the names of the members whose last reported file selection matches this member's. */
+  void recordMatchingMembers() {
+    if (set.only().isEmpty()) {
+      return;
+    }
+    Set<String> before = memory.agreedMembers(own.selectionHash());
+    Set<String> agreed = new TreeSet<>();
+    for (ClusterLink.Member member : otherMembers()) {
+      if (peers.hasReported(member)
+          ? peers.state(member, set.name()) != null && !hasDifferentSelection(member)
+          : before.contains(member.name())) {
+        agreed.add(member.name());
+      }
+    }
+    try {
+      memory.saveAgreedMembers(own.selectionHash(), agreed);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns why this member must not publish now, or an empty string if it may. */
+  String publishBlockedReason() {
+    List<String> differing =
+        otherMembers().stream()
+            .filter(member -> member.reachable() && hasDifferentSelection(member))
+            .map(ClusterLink.Member::name)
+            .toList();
+    if (!differing.isEmpty()) {
+      return "the setting "
+          + FileSetSettingsDigest.SELECTION_KEY
+          + " differs on "
+          + String.join(", ", differing)
+          + ". Use the same patterns on all members, then run ssyncdctl reload";
+    }
+    if (set.only().isEmpty()) {
+      return "";
+    }
+    recordMatchingMembers();
+    Set<String> agreed = memory.agreedMembers(own.selectionHash());
+    List<String> unknown =
+        otherMembers().stream()
+            .map(ClusterLink.Member::name)
+            .filter(name -> !agreed.contains(name))
+            .toList();
+    return unknown.isEmpty()
+        ? ""
+        : "this member cannot confirm that the file set's 'only' setting is the same on "
+            + String.join(", ", unknown)
+            + ", so publishing could delete files that this member's patterns do not select. Start"
+            + " ssyncd with the same patterns on every member";
+  }
+}

@@ -1,0 +1,199 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Predicate;
+
+/**
+ * Manages the manifests and file contents on this host's disk. A blob is retained while a retained
+ * version or a pinned manifest ({@link #pin}) refers to it. Thread-safe; methods block.
+ */
+final class FileSetContentStore {
+  private static final int MAX_CACHED_MANIFESTS = 16;
+
+  private final BlobStore blobs;
+  private final FileSetVersionTable table;
+  private final Map<String, Hash> pins = new ConcurrentHashMap<>();
+  private final ReadWriteLock gcLock = new ReentrantReadWriteLock();
+  private final Map<Hash, LoadedManifest> loaded =
+      new LinkedHashMap<>(MAX_CACHED_MANIFESTS, 0.75f, true) {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<Hash, LoadedManifest> eldest) {
+          return size() > MAX_CACHED_MANIFESTS;
+        }
+      };
+
+  /**
+   * A decoded manifest from the local store.
+   *
+   * @param digest the manifest's hash without modification times
+   * @param contents the hashes of all files in the manifest
+   */
+  record LoadedManifest(Manifest manifest, Hash digest, Set<Hash> contents) {}
+
+  /**
+   * An operation that stores blobs which no manifest refers to until the operation has finished.
+   */
+  @FunctionalInterface
+  interface StoreOperation<T, E extends Exception> {
+    T run() throws IOException, E;
+  }
+
+  FileSetContentStore(BlobStore blobs, FileSetVersionTable table) {
+    this.blobs = blobs;
+    this.table = table;
+  }
+
+  BlobStore blobs() {
+    return blobs;
+  }
+
+  /** Loads a manifest from the cache or the local disk. */
+  LoadedManifest load(Hash manifest) throws IOException {
+    synchronized (loaded) {
+      LoadedManifest known = loaded.get(manifest);
+      if (known != null) {
+        return known;
+      }
+    }
+    long size = blobs.size(manifest);
+    if (size < 0 || size > ManifestCodec.MAX_BYTES) {
+      throw new IOException("the file list " + manifest + " is not stored on this member");
+    }
+    Manifest read = ManifestCodec.decode(blobs.read(manifest, 0, (int) size));
+    return remember(manifest, read);
+  }
+
+  /** Returns whether the manifest and all of its file contents are stored on this host. */
+  boolean isComplete(Hash manifest) throws IOException {
+    return blobs.has(manifest) && blobs.findMissing(load(manifest).contents()).isEmpty();
+  }
+
+  private LoadedManifest remember(Hash manifest, Manifest read) {
+    LoadedManifest named =
+        new LoadedManifest(read, ManifestCodec.digest(read), read.contentHashes());
+    synchronized (loaded) {
+      loaded.put(manifest, named);
+    }
+    return named;
+  }
+
+  /**
+   * Stores a manifest and pins it, replacing the previous pin for the same purpose.
+   *
+   * @param use the purpose of the pin within the set, such as the last scan
+   * @param tree stores the file contents and returns their manifest
+   * @return the manifest's hash
+   */
+  <E extends Exception> Hash storeAndPin(String set, String use, StoreOperation<Manifest, E> tree)
+      throws IOException, E {
+    return this.<Hash, E>withoutGarbageCollection(
+        () -> {
+          Manifest manifest = tree.run();
+          byte[] bytes = ManifestCodec.encode(manifest);
+          Hash hash = Hash.of(bytes);
+          if (!blobs.has(hash)) {
+            blobs.put(hash, new ByteArrayInputStream(bytes));
+          }
+          LoadedManifest unused = remember(hash, manifest);
+          pin(set, use, hash);
+          return hash;
+        });
+  }
+
+  /**
+   * Protects a stored manifest and its contents from garbage collection, replacing the set's
+   * previous pin for the same purpose.
+   */
+  void pin(String set, String use, Hash manifest) {
+    pins.put(set + '/' + use, manifest);
+  }
+
+  /** Removes the set's pin for the given purpose, so that its manifest may be garbage-collected. */
+  void unpin(String set, String use) {
+    pins.remove(set + '/' + use);
+  }
+
+  /** Runs an operation while garbage collection of blobs is suspended. */
+  <T, E extends Exception> T withoutGarbageCollection(StoreOperation<T, E> what)
+      throws IOException, E {
+    gcLock.readLock().lock();
+    try {
+      return what.run();
+    } finally {
+      gcLock.readLock().unlock();
+    }
+  }
+
+  /**
+   * Returns whether the manifest belongs to the file set and covers the given hashes. This check
+   * keeps a set's contents from members that do not hold the set.
+   */
+  boolean belongsToSet(String set, Hash manifest, List<Hash> hashes) throws IOException {
+    boolean belongsToSet =
+        table.historyOf(set).all().stream().anyMatch(each -> each.manifest().equals(manifest))
+            || pins.entrySet().stream()
+                .anyMatch(
+                    pin -> pin.getKey().startsWith(set + '/') && pin.getValue().equals(manifest));
+    return belongsToSet
+        && (hashes.equals(List.of(manifest)) || load(manifest).contents.containsAll(hashes));
+  }
+
+  /**
+   * Returns the manifests whose contents the given member retains. Only its author retains a
+   * dropped version, because that version may be what filled another member's disk.
+   */
+  Set<Hash> manifestsRetainedBy(String member) {
+    return manifests(each -> each.state() != State.DROPPED || each.author().equals(member));
+  }
+
+  private Set<Hash> manifests(Predicate<FileSetVersion> which) {
+    Set<Hash> manifests = new HashSet<>();
+    for (FileSetVersionHistory versions : table.all().values()) {
+      versions.all().stream().filter(which).map(FileSetVersion::manifest).forEach(manifests::add);
+    }
+    return manifests;
+  }
+
+  /**
+   * Deletes the blobs that no retained or pinned manifest refers to. The version table must be up
+   * to date; otherwise the only copy of a new version could be deleted.
+   *
+   * @return false if the collection was skipped because blobs are being added
+   */
+  boolean collectGarbage(String self) throws IOException {
+    if (!gcLock.writeLock().tryLock()) {
+      return false;
+    }
+    try {
+      Set<Hash> named = manifestsRetainedBy(self);
+      named.addAll(pins.values());
+      for (Hash manifest : Set.copyOf(named)) {
+        if (blobs.has(manifest)) {
+          named.addAll(load(manifest).contents);
+        }
+      }
+      named.addAll(manifests(each -> true));
+      blobs.retainOnly(named);
+      return true;
+    } finally {
+      gcLock.writeLock().unlock();
+    }
+  }
+}

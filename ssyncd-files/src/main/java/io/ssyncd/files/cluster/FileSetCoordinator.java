@@ -1,0 +1,250 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.Hash;
+import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The periodic background task for file sets, which runs more often during a rollout. It polls the
+ * other members' states, advances rollouts while this member is the leader, and deletes
+ * unreferenced file contents.
+ */
+final class FileSetCoordinator {
+  /**
+   * If this process was paused for this long, its knowledge of which members are unreachable is out
+   * of date.
+   */
+  private static final Duration PROCESS_PAUSE_THRESHOLD = Duration.ofSeconds(2);
+
+  /**
+   * Fast polling continues for this long after a rollout ends, because the members still report
+   * their final state.
+   */
+  private static final Duration FAST_POLL_LINGER = Duration.ofSeconds(2);
+
+  private static final Duration GC_CHECK_INTERVAL = Duration.ofSeconds(10);
+
+  /**
+   * The interval of unconditional garbage collection. It removes contents that never became a
+   * version, such as those of a failed check.
+   */
+  private static final Duration FULL_GC_INTERVAL = Duration.ofHours(1);
+
+  private static final Logger log = LoggerFactory.getLogger(FileSetCoordinator.class);
+
+  private final LocalFileSets sets;
+  private final FileSetContext shared;
+  private final ScheduledExecutorService loop;
+  private final Map<String, FileSetRolloutPlanner> steps = new HashMap<>();
+  private final Set<String> proposing = new HashSet<>();
+  private final AtomicBoolean runScheduled = new AtomicBoolean();
+  private long tickedNanos = System.nanoTime();
+  private long openNanos = tickedNanos;
+  private long lastGcCheckNanos = tickedNanos;
+  private long lastGcNanos = tickedNanos - FULL_GC_INTERVAL.toNanos();
+  private Set<Hash> retainedManifests = Set.of();
+  private Future<?> next = CompletableFuture.completedFuture(null);
+
+  /** Creates the coordinator, which runs its tasks on {@code loop}. */
+  FileSetCoordinator(LocalFileSets sets, ScheduledExecutorService loop) {
+    this.sets = sets;
+    this.shared = sets.shared();
+    this.loop = loop;
+  }
+
+  /**
+   * Starts the loop, or runs it immediately after a version has changed. Never blocks, and may be
+   * called from any thread.
+   */
+  void wake() {
+    if (!runScheduled.getAndSet(true)) {
+      run(this::runAndReschedule);
+    }
+  }
+
+  /**
+   * Schedules an immediate check of whether a rollout can advance. May be called from any thread.
+   */
+  void scheduleDecision() {
+    run(this::decide);
+  }
+
+  private void runAndReschedule() {
+    runScheduled.set(false);
+    next.cancel(false);
+    runLoggingErrors(this::tick);
+    if (isRolloutInProgress()) {
+      openNanos = System.nanoTime();
+    }
+    boolean busy = System.nanoTime() - openNanos < FAST_POLL_LINGER.toNanos();
+    Duration pause = busy ? shared.tuning().tick() : shared.tuning().pollInterval();
+    try {
+      next = loop.schedule(this::runAndReschedule, pause.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (RejectedExecutionException e) {
+      log.debug("File set coordination stops because the daemon is stopping.", e);
+    }
+  }
+
+  private boolean isRolloutInProgress() {
+    return shared.table().all().values().stream()
+        .anyMatch(versions -> versions.inProgress() != null);
+  }
+
+  private void run(Runnable task) {
+    try {
+      loop.execute(() -> runLoggingErrors(task));
+    } catch (RejectedExecutionException e) {
+      log.debug("File set coordination stops because the daemon is stopping.", e);
+    }
+  }
+
+  private static void runLoggingErrors(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException e) {
+      log.error("Unexpected error while the leader was coordinating file sets.", e);
+    }
+  }
+
+  private void tick() {
+    long now = System.nanoTime();
+    boolean leads = shared.link().leads();
+    if (!leads) {
+      steps.clear();
+    }
+    if (!leads || now - tickedNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
+      sets.peers().resetAbsenceTimer();
+    }
+    tickedNanos = now;
+    sets.peers().poll(leads && isRolloutInProgress());
+    decide();
+    if (now - lastGcCheckNanos > GC_CHECK_INTERVAL.toNanos()) {
+      lastGcCheckNanos = now;
+      collectGarbageIfDue();
+    }
+  }
+
+  private void decide() {
+    if (shared.link().leads()) {
+      shared.table().all().forEach(this::decide);
+    }
+  }
+
+  private void decide(String name, FileSetVersionHistory versions) {
+    FileSetWorker own = sets.find(name);
+    @Nullable FileSet set = own == null ? null : own.tree().set();
+    FileSetLogEntry step =
+        proposing.contains(name)
+            ? null
+            : steps
+                .computeIfAbsent(
+                    name,
+                    unused ->
+                        new FileSetRolloutPlanner(
+                            name,
+                            shared.tuning(),
+                            sets.peers()::state,
+                            (member, version) -> requestReload(member, name, version)))
+                .nextStep(versions, sets.peers().presentMembers(name, set), System.nanoTime());
+    if (step != null) {
+      log.info("{}", step);
+      proposing.add(name);
+      var unused =
+          shared
+              .link()
+              .propose(step.encode())
+              .whenComplete((committed, error) -> run(() -> onProposalComplete(name, error)));
+    }
+  }
+
+  /**
+   * Called when the proposal of a rollout step completes. If the commit is unconfirmed, the next
+   * pass decides the step again.
+   */
+  private void onProposalComplete(String name, @Nullable Throwable error) {
+    proposing.remove(name);
+    if (error != null) {
+      log.warn(
+          "File set {}: the leader could not confirm that the Raft log entry for a version's next"
+              + " rollout step was committed: {}",
+          name,
+          FileSetContext.errorMessage(error));
+    }
+  }
+
+  private void requestReload(ClusterLink.Member member, String name, long version) {
+    FileSetWorker own = sets.find(name);
+    if (!member.self()) {
+      var unused =
+          shared
+              .link()
+              .ask(member.name(), FileSetPeerRequest.reload(name, version).encode())
+              .exceptionally(
+                  error -> {
+                    log.debug(
+                        "Could not send {} the request to reload file set {}.",
+                        member.name(),
+                        name,
+                        error);
+                    return new byte[0];
+                  });
+    } else if (own != null) {
+      own.reload(version);
+    }
+  }
+
+  /**
+   * Deletes unreferenced contents after a version has been discarded, and once per hour. A read
+   * barrier first ensures that the version table is up to date (Raft paper, section 8).
+   */
+  private void collectGarbageIfDue() {
+    Set<Hash> now = shared.contents().manifestsRetainedBy(shared.self());
+    boolean sweeps = System.nanoTime() - lastGcNanos >= FULL_GC_INTERVAL.toNanos();
+    if (now.containsAll(retainedManifests) && !sweeps) {
+      retainedManifests = now;
+      return;
+    }
+    var unused =
+        shared
+            .link()
+            .barrier()
+            .thenAcceptAsync(index -> collectGarbage(now), sets.diskExecutor())
+            .exceptionally(
+                error -> {
+                  log.debug("Cleanup of unused file contents is postponed.", error);
+                  return null;
+                });
+  }
+
+  private void recordGarbageCollection(Set<Hash> now) {
+    retainedManifests = now;
+    lastGcNanos = System.nanoTime();
+  }
+
+  private void collectGarbage(Set<Hash> now) {
+    try {
+      if (shared.contents().collectGarbage(shared.self())) {
+        run(() -> recordGarbageCollection(now));
+      }
+    } catch (IOException e) {
+      log.warn(
+          "Cleanup of unused file contents failed and will be retried: {}",
+          FileSetContext.errorMessage(e));
+    }
+  }
+}

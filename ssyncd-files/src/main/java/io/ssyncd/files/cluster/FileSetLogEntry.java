@@ -1,0 +1,164 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.Hash;
+import io.ssyncd.session.Bytes;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+
+/**
+ * A Raft log entry that changes a file set's versions in the {@link FileSetVersionTable}. Strings
+ * are encoded by {@link DataOutputStream#writeUTF}.
+ *
+ * <pre>
+ * entry: version u8 = 1 | type u8 | set | by type
+ * 1:     after i64 | manifest[32] | author | note | keep u8 | dry run u8
+ * 2:     version i64 | state u8 (2 live, 3 proven, 4 back, 5 dropped) | why
+ * </pre>
+ */
+sealed interface FileSetLogEntry {
+  int FORMAT = 1;
+
+  /** The maximum length of a note or a reason, in characters. */
+  int MAX_TEXT_LENGTH = 300;
+
+  /** The maximum number of versions that a file set keeps. */
+  int MAX_KEEP = 100;
+
+  String set();
+
+  /** Truncates a string to {@link #MAX_TEXT_LENGTH} characters. */
+  static String truncate(String text) {
+    return text.length() <= MAX_TEXT_LENGTH ? text : text.substring(0, MAX_TEXT_LENGTH - 3) + "...";
+  }
+
+  /**
+   * Adds a new version, which all members then stage and check.
+   *
+   * @param after the newest version that the author knew; the entry is rejected if another version
+   *     was added since
+   * @param keep how many versions the file set keeps, according to the author's configuration
+   */
+  record StageVersion(
+      String set, long after, Hash manifest, String author, String note, int keep, boolean dryRun)
+      implements FileSetLogEntry {}
+
+  /**
+   * Moves an existing version to a new state.
+   *
+   * @param reason the reason to show to operators; may be empty
+   */
+  record ChangeState(String set, long version, FileSetVersion.State to, String reason)
+      implements FileSetLogEntry {
+    public ChangeState {
+      reason = truncate(reason);
+    }
+
+    @Override
+    public String toString() {
+      String what =
+          switch (to) {
+            case LIVE -> "goes live";
+            case PROVEN -> "was reloaded by all reachable members";
+            case BACK -> "is rolled back";
+            case DROPPED -> "is discarded";
+            case STAGED -> "is staged";
+          };
+      return "file set "
+          + set
+          + ": version "
+          + version
+          + " "
+          + what
+          + (reason.isEmpty() ? "" : ": " + reason);
+    }
+  }
+
+  /** Serialises this entry for the Raft log. */
+  default Bytes encode() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream out = new DataOutputStream(bytes)) {
+      out.writeByte(FORMAT);
+      if (this instanceof StageVersion stage) {
+        out.writeByte(1);
+        out.writeUTF(stage.set);
+        out.writeLong(stage.after);
+        out.write(stage.manifest.bytes().toArray());
+        out.writeUTF(stage.author);
+        out.writeUTF(stage.note);
+        out.writeByte(stage.keep);
+        out.writeBoolean(stage.dryRun);
+      } else if (this instanceof ChangeState move) {
+        out.writeByte(2);
+        out.writeUTF(move.set);
+        out.writeLong(move.version);
+        out.writeByte(move.to.ordinal() + 1);
+        out.writeUTF(move.reason);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // This happens only if a string is too long to encode.
+    }
+    return Bytes.of(bytes.toByteArray());
+  }
+
+  /**
+   * Decodes a log entry.
+   *
+   * @throws IOException if the entry is malformed; every member then reaches the same result
+   * @throws IllegalStateException if the entry has the format of a newer release, so that this
+   *     member cannot continue
+   */
+  static FileSetLogEntry decode(byte[] entry) throws IOException {
+    DataInputStream in = new DataInputStream(new ByteArrayInputStream(entry));
+    int format = in.readUnsignedByte();
+    if (format > FORMAT) {
+      throw new IllegalStateException(
+          "a file set log entry has format "
+              + format
+              + ", but this release reads only format "
+              + FORMAT);
+    }
+    if (format < 1) {
+      throw new IOException("a file set log entry has the invalid format " + format);
+    }
+    int type = in.readUnsignedByte();
+    String set = in.readUTF();
+    FileSetLogEntry step =
+        switch (type) {
+          case 1 ->
+              new StageVersion(
+                  set,
+                  in.readLong(),
+                  readHash(in),
+                  in.readUTF(),
+                  in.readUTF(),
+                  in.readUnsignedByte(),
+                  in.readBoolean());
+          case 2 -> new ChangeState(set, in.readLong(), readState(in), in.readUTF());
+          default -> throw new IOException("a file set log entry has the unknown type " + type);
+        };
+    if (in.available() > 0) {
+      throw new IOException(
+          "a file set log entry is corrupt: it has " + in.available() + " trailing bytes");
+    }
+    return step;
+  }
+
+  static Hash readHash(DataInputStream in) throws IOException {
+    byte[] hash = new byte[Hash.LENGTH];
+    in.readFully(hash);
+    return new Hash(Bytes.of(hash));
+  }
+
+  static FileSetVersion.State readState(DataInputStream in) throws IOException {
+    int code = in.readUnsignedByte();
+    if (code < 1 || code > FileSetVersion.State.values().length) {
+      throw new IOException("a file set version has the unknown state code " + code);
+    }
+    return FileSetVersion.State.values()[code - 1];
+  }
+}

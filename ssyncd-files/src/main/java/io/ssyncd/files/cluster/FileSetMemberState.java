@@ -1,0 +1,156 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Hash;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of one file set on one member, as that member reports it. The response to {@link
+ * FileSetPeerRequest.Kind#STATES} encodes all of the member's file sets:
+ *
+ * <pre>
+ * answer:   n u8, each: set | live i64 | whole u8 | digest | read | readMs i64
+ *           | prepared progress | reloaded progress | setup | text
+ *           then, for each set in the same order: displaced | withheld
+ * digest, read: 0 u8, or 1 u8 and hash[32]
+ * progress: version i64 | state u8 | done i32 | why
+ * </pre>
+ *
+ * <p>Release 1.0.0 neither sends nor reads the part after the last set.
+ *
+ * @param liveVersion the version installed on the member; 0 for none
+ * @param matchesVersion whether the last scan found exactly the files of that version
+ * @param digest the digest of the files at the last scan; null before the first scan
+ * @param read the hash of the manifest from the last full scan, which other members can fetch
+ * @param lastScanMs the time of that scan by the member's clock; 0 for never
+ * @param prepared the progress of the newest version that the member had to stage and check
+ * @param reloaded the progress of the newest version that the member's service had to reload
+ * @param setup the member's settings for the file set
+ * @param problem why the member differs from the cluster; empty if there is no problem
+ * @param displaced the conflict copies that are neither in a version nor dismissed
+ * @param withheld a description of the files that the member does not replicate; empty if there are
+ *     none
+ */
+record FileSetMemberState(
+    long liveVersion,
+    boolean matchesVersion,
+    @Nullable Hash digest,
+    @Nullable Hash read,
+    long lastScanMs,
+    FileSetStepProgress prepared,
+    FileSetStepProgress reloaded,
+    FileSetSettingsDigest setup,
+    String problem,
+    ConflictCopyReport displaced,
+    String withheld) {
+
+  /**
+   * The prefix of {@link #problem} that reports unpublished edits. Release 1.0.0 uses the same
+   * prefix.
+   */
+  static final String UNPUBLISHED_PREFIX = "edits of this host are not published";
+
+  /** The prefix of {@link #problem} that reports files which are not replicated. */
+  static final String WITHHELD_PREFIX = "not replicated: ";
+
+  /**
+   * Returns whether {@link #problem} reports a problem that prevents the member from applying a
+   * version. Unpublished edits and unreplicated files do not prevent that.
+   */
+  boolean isBlocked() {
+    return !problem.isEmpty()
+        && !problem.startsWith(UNPUBLISHED_PREFIX)
+        && !problem.startsWith(WITHHELD_PREFIX);
+  }
+
+  private FileSetMemberState withConflictsAndWithheld(
+      ConflictCopyReport report, String withheldFiles) {
+    return new FileSetMemberState(
+        liveVersion,
+        matchesVersion,
+        digest,
+        read,
+        lastScanMs,
+        prepared,
+        reloaded,
+        setup,
+        problem,
+        report,
+        withheldFiles);
+  }
+
+  static byte[] encode(SortedMap<String, FileSetMemberState> sets) {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream out = new DataOutputStream(bytes)) {
+      out.writeByte(sets.size());
+      for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
+        out.writeUTF(each.getKey());
+        each.getValue().write(out);
+      }
+      for (FileSetMemberState each : sets.values()) {
+        each.displaced.write(out);
+        out.writeUTF(each.withheld);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(
+          e); // Unreachable: the stream is in memory, and the strings were truncated to fit.
+    }
+    return bytes.toByteArray();
+  }
+
+  static SortedMap<String, FileSetMemberState> decode(byte[] response) throws IOException {
+    DataInputStream in = new DataInputStream(new ByteArrayInputStream(response));
+    SortedMap<String, FileSetMemberState> sets = new TreeMap<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      sets.put(in.readUTF(), read(in));
+    }
+    if (in.available() > 0) {
+      for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
+        each.setValue(
+            each.getValue().withConflictsAndWithheld(ConflictCopyReport.read(in), in.readUTF()));
+      }
+    }
+    return sets;
+  }
+
+  private void write(DataOutputStream out) throws IOException {
+    out.writeLong(liveVersion);
+    out.writeBoolean(matchesVersion);
+    writeHash(out, digest);
+    writeHash(out, read);
+    out.writeLong(lastScanMs);
+    prepared.write(out);
+    reloaded.write(out);
+    setup.write(out);
+    out.writeUTF(problem);
+  }
+
+  private static FileSetMemberState read(DataInputStream in) throws IOException {
+    return new FileSetMemberState(
+        in.readLong(),
+        in.readBoolean(),
+        in.readBoolean() ? FileSetLogEntry.readHash(in) : null,
+        in.readBoolean() ? FileSetLogEntry.readHash(in) : null,
+        in.readLong(),
+        FileSetStepProgress.read(in),
+        FileSetStepProgress.read(in),
+        FileSetSettingsDigest.read(in),
+        in.readUTF(),
+        ConflictCopyReport.NONE,
+        "");
+  }
+
+  private static void writeHash(DataOutputStream out, @Nullable Hash hash) throws IOException {
+    out.writeBoolean(hash != null);
+    if (hash != null) {
+      out.write(hash.bytes().toArray());
+    }
+  }
+}

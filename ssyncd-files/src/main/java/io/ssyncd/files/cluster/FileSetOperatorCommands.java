@@ -1,0 +1,318 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetStatus;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Implements the operator commands for this member's file sets, such as status, publish and
+ * restore.
+ */
+abstract class FileSetOperatorCommands implements FileSets {
+  /** Returns this member's file sets, or null before replication has started. */
+  abstract @Nullable LocalFileSets localSetsOrNull();
+
+  /**
+   * Returns this member's file sets.
+   *
+   * @throws IllegalStateException if replication has not started
+   */
+  final LocalFileSets requireStarted() {
+    LocalFileSets now = localSetsOrNull();
+    if (now == null) {
+      throw new IllegalStateException("file set replication has not started yet");
+    }
+    return now;
+  }
+
+  private FileSetContext shared() {
+    return requireStarted().shared();
+  }
+
+  private FileSetWorker requireSet(String set) {
+    FileSetWorker found = requireStarted().find(set);
+    if (found == null) {
+      throw new IllegalArgumentException("this member has no file set named " + set);
+    }
+    return found;
+  }
+
+  @Override
+  public List<FileSetStatus> status() {
+    LocalFileSets now = localSetsOrNull();
+    return now == null ? List.of() : now.all().values().stream().map(this::status).toList();
+  }
+
+  private FileSetStatus status(FileSetWorker local) {
+    FileSet set = local.tree().set();
+    FileSetVersionHistory versions = shared().table().historyOf(set.name());
+    long current = versions.currentNumber();
+    List<FileSetStatus.MemberCopyStatus> members =
+        FileSetPeerStates.members(shared().link(), set).stream()
+            .map(
+                member ->
+                    memberStatus(
+                        member, requireStarted().peers().state(member, set.name()), current))
+            .toList();
+    return new FileSetStatus(set, versions.current(), versions.inProgress(), members);
+  }
+
+  private static FileSetStatus.MemberCopyStatus memberStatus(
+      ClusterLink.Member member, @Nullable FileSetMemberState reported, long current) {
+    if (reported == null) {
+      return FileSetStatus.MemberCopyStatus.unreported(member.name(), member.reachable());
+    }
+    boolean holds = reported.matchesVersion() && reported.liveVersion() == current;
+    boolean equal = holds && reported.reloaded().matches(current, FileSetStepProgress.State.READY);
+    String text = reported.problem();
+    if (!equal && text.isEmpty()) {
+      text =
+          holds
+              ? "the service has not reloaded the file set's current version yet"
+              : reported.liveVersion() == current && current != 0
+                  ? "the files have unpublished edits"
+                  : current == 0
+                      ? "no version has been published yet"
+                      : "the file set's current version has not been applied yet";
+    }
+    return new FileSetStatus.MemberCopyStatus(
+        member.name(),
+        member.reachable(),
+        reported.liveVersion(),
+        reported.digest(),
+        equal,
+        reported.lastScanMs(),
+        text);
+  }
+
+  @Override
+  public CompletableFuture<FileSetStatus> verify(String set) {
+    FileSetWorker local = requireSet(set);
+    return new FileSetRescan(requireStarted(), local)
+        .rescan(FileSetPeerStates.members(shared().link(), local.tree().set()))
+        .thenApply(done -> status(local));
+  }
+
+  @Override
+  public List<FileSetVersion> history(String set) {
+    List<FileSetVersion> all =
+        new ArrayList<>(shared().table().historyOf(requireSet(set).name()).all());
+    Collections.reverse(all);
+    return Collections.unmodifiableList(all);
+  }
+
+  @Override
+  public CompletableFuture<FileSetVersion> publish(
+      String set, Optional<Path> from, String note, boolean dryRun, boolean force) {
+    if (note.length() > FileSetLogEntry.MAX_TEXT_LENGTH) {
+      throw new IllegalArgumentException(
+          "the note has "
+              + note.length()
+              + " characters, but the limit is "
+              + FileSetLogEntry.MAX_TEXT_LENGTH);
+    }
+    FileSetWorker local = requireSet(set);
+    String why =
+        dryRun ? FileSetLogEntry.truncate(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
+    CompletableFuture<FileSetVersion> done =
+        submitPublication(
+            local, result -> local.publishing().publish(from, why, dryRun, force, result));
+    return from.isPresent()
+        ? done
+        : done.thenCompose(
+            version -> failIfIncomplete(version, local.tree().omittedPaths(), dryRun));
+  }
+
+  /**
+   * Fails the request if some files were left out of the version, because scripts take success to
+   * mean that every file is live.
+   */
+  private static CompletableFuture<FileSetVersion> failIfIncomplete(
+      FileSetVersion version, List<WithheldPath> omitted, boolean dryRun) {
+    boolean accepted =
+        dryRun
+            ? Objects.toString(version.why(), "").isEmpty()
+            : version.state() == FileSetVersion.State.PROVEN;
+    if (omitted.isEmpty() || !accepted) {
+      return CompletableFuture.completedFuture(version);
+    }
+    String outcome =
+        dryRun ? "a new version would be installed" : "version " + version.number() + " is live";
+    return CompletableFuture.failedFuture(
+        WithheldPath.toException(outcome + ", but without some files: ", omitted));
+  }
+
+  @Override
+  public CompletableFuture<FileSetVersion> restore(String set, long version) {
+    FileSetWorker local = requireSet(set);
+    return submitPublication(local, done -> local.publishing().restore(version, done));
+  }
+
+  @Override
+  public CompletableFuture<FileSetVersion> restoreLastKnown(String set) {
+    FileSetWorker local = requireSet(set);
+    return callOnSetThread(local, local::restoreLastKnown);
+  }
+
+  @Override
+  public CompletableFuture<List<Dismissal>> dismiss(String set) {
+    return ConflictCopyDismisser.run(requireStarted(), set);
+  }
+
+  @Override
+  public SortedMap<String, Integer> conflictCopyCounts() {
+    return mapEachSet(set -> set.state().displaced().count());
+  }
+
+  @Override
+  public SortedMap<String, List<WithheldPath>> withheldPaths() {
+    return mapEachSet(set -> set.tree().withheldPaths());
+  }
+
+  private <T> SortedMap<String, T> mapEachSet(Function<FileSetWorker, T> value) {
+    SortedMap<String, T> values = new TreeMap<>();
+    LocalFileSets now = localSetsOrNull();
+    if (now != null) {
+      now.all().forEach((name, set) -> values.put(name, value.apply(set)));
+    }
+    return values;
+  }
+
+  private CompletableFuture<FileSetVersion> submitPublication(
+      FileSetWorker local, Consumer<CompletableFuture<FileSetVersion>> what) {
+    CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
+    submitOrFail(local, done, () -> what.accept(done));
+    return done;
+  }
+
+  private static <T> CompletableFuture<T> callOnSetThread(FileSetWorker local, Callable<T> what) {
+    CompletableFuture<T> done = new CompletableFuture<>();
+    submitOrFail(
+        local,
+        done,
+        () -> {
+          try {
+            done.complete(what.call());
+          } catch (Exception e) {
+            done.completeExceptionally(e);
+          }
+        });
+    return done;
+  }
+
+  private static void submitOrFail(FileSetWorker local, CompletableFuture<?> done, Runnable task) {
+    if (!local.trySubmit(task)) {
+      done.completeExceptionally(
+          new RefusedException(
+              RefusedException.Reason.BUSY,
+              "too many requests are pending for this file set. Try again later"));
+    }
+  }
+
+  @Override
+  public CompletableFuture<Manifest> manifest(String set, String of) {
+    FileSetWorker local = requireSet(set);
+    if (of.isEmpty()) {
+      return callOnSetThread(local, () -> local.tree().read());
+    }
+    Optional<ClusterLink.Member> member =
+        FileSetPeerStates.members(shared().link(), local.tree().set()).stream()
+            .filter(each -> each.name().equals(of))
+            .findFirst();
+    if (member.isPresent()) {
+      return new FileSetRescan(requireStarted(), local)
+          .rescan(List.of(member.get()))
+          .thenCompose(done -> callOnSetThread(local, () -> read(set, member.get())));
+    }
+    FileSetVersion version =
+        of.matches("[0-9]{1,18}") ? shared().table().historyOf(set).find(Long.parseLong(of)) : null;
+    if (version == null) {
+      throw new IllegalArgumentException(
+          of + " is neither a version nor a member of file set " + set);
+    }
+    return callOnSetThread(
+        local,
+        () -> shared().fetch().fetchManifest(set, version.manifest(), version.author()).manifest());
+  }
+
+  private Manifest read(String set, ClusterLink.Member member) throws IOException {
+    FileSetMemberState state = requireStarted().peers().state(member, set);
+    if (state == null || state.read() == null) {
+      String why = state == null ? "" : state.problem();
+      throw new IOException(
+          member.name() + ": " + (why.isEmpty() ? "the member is unreachable" : why));
+    }
+    return shared().fetch().fetchManifest(set, state.read(), member.name()).manifest();
+  }
+
+  @Override
+  public byte[] read(String set, Hash hash, int maxBytes) throws IOException {
+    FileSetWorker local = requireSet(set);
+    for (FileSetVersion version : history(set)) {
+      Hash manifest = version.manifest();
+      if (shared().contents().blobs().has(manifest)
+          && shared().contents().belongsToSet(set, manifest, List.of(hash))) {
+        shared()
+            .fetch()
+            .fetchBlobs(local.name(), manifest, List.of(hash), version.author(), left -> {});
+        return shared().contents().blobs().read(hash, 0, maxBytes);
+      }
+    }
+    throw new IOException("no version of file set " + set + " contains a file with hash " + hash);
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    LocalFileSets now = localSetsOrNull();
+    if (now == null) {
+      return List.of();
+    }
+    List<Warning> all = new ArrayList<>();
+    now.all().values().forEach(set -> all.addAll(FileSetWarnings.of(now, set)));
+    now.peers()
+        .setNames()
+        .forEach(set -> all.addAll(FileSetWarnings.clusterWideWarnings(now, set)));
+    return all;
+  }
+
+  @Override
+  public SortedMap<String, Long> counters() {
+    LocalFileSets now = localSetsOrNull();
+    if (now == null) {
+      return Collections.emptySortedMap();
+    }
+    SortedMap<String, Long> all = new TreeMap<>(now.shared().counters().snapshot());
+    long overflows =
+        now.all().values().stream().mapToLong(set -> set.tree().watchOverflowCount()).sum();
+    all.put("overflows", overflows);
+    return all;
+  }
+
+  @Override
+  public void reconfigure(FileSet set) {
+    FileSetWorker unused = requireSet(set.name());
+    requireStarted().reconfigure(set);
+  }
+}

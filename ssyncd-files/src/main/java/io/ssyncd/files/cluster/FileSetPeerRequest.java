@@ -1,0 +1,128 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.session.Bytes;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A request about file sets from one member to another. The wire format is: kind u8 | set | number
+ * i64 | manifest[32] | n u8 | hash[32][n].
+ *
+ * @param number a byte offset or a version number, depending on the kind
+ * @param manifest the hash of the manifest that references the requested contents
+ * @param hashes the hashes of the requested contents, or of the manifest itself
+ */
+record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, List<Hash> hashes) {
+  /**
+   * The maximum amount of file content in one response. Larger responses would delay Raft
+   * heartbeats.
+   */
+  static final int CHUNK_BYTES = 64 * 1024;
+
+  /** The maximum number of file contents in one request. */
+  static final int MAX_BLOBS_PER_REQUEST = 255;
+
+  private static final Hash NO_MANIFEST = Hash.of(new byte[0]);
+
+  enum Kind {
+    /** Requests the {@link FileSetMemberState} of all of the member's file sets. */
+    STATES,
+    /**
+     * Requests one chunk of a file's content. Only the last chunk is shorter than {@link
+     * #CHUNK_BYTES}.
+     */
+    CHUNK,
+    /**
+     * Makes the member reload its service for a version. The member reports the result in its file
+     * set state.
+     */
+    RELOAD,
+    /**
+     * Makes the member read all files again. The response is the member's current time (i64); the
+     * scan is done once {@link FileSetMemberState#lastScanMs} has reached that time.
+     */
+    VERIFY,
+    /**
+     * Requests several small files in one round trip. The response contains as many of the first
+     * requested contents as fit into {@link #CHUNK_BYTES}, each preceded by its length (u16).
+     */
+    WHOLE,
+    /**
+     * Dismisses the file set's conflict copies; the response is their number (i32). Release 1.0.0
+     * reports no copies, so it never receives this request.
+     */
+    DISMISS
+  }
+
+  static FileSetPeerRequest states() {
+    return new FileSetPeerRequest(Kind.STATES, "", 0, NO_MANIFEST, List.of());
+  }
+
+  static FileSetPeerRequest chunk(String set, Hash manifest, Hash hash, long offset) {
+    return new FileSetPeerRequest(Kind.CHUNK, set, offset, manifest, List.of(hash));
+  }
+
+  static FileSetPeerRequest reload(String set, long version) {
+    return new FileSetPeerRequest(Kind.RELOAD, set, version, NO_MANIFEST, List.of());
+  }
+
+  static FileSetPeerRequest verify(String set) {
+    return new FileSetPeerRequest(Kind.VERIFY, set, 0, NO_MANIFEST, List.of());
+  }
+
+  static FileSetPeerRequest dismiss(String set) {
+    return new FileSetPeerRequest(Kind.DISMISS, set, 0, NO_MANIFEST, List.of());
+  }
+
+  /**
+   * Creates a request for the complete contents of the first {@link #MAX_BLOBS_PER_REQUEST} hashes.
+   */
+  static FileSetPeerRequest completeBlobs(String set, Hash manifest, List<Hash> hashes) {
+    return new FileSetPeerRequest(
+        Kind.WHOLE,
+        set,
+        0,
+        manifest,
+        hashes.subList(0, Math.min(MAX_BLOBS_PER_REQUEST, hashes.size())));
+  }
+
+  Bytes encode() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream out = new DataOutputStream(bytes)) {
+      out.writeByte(kind.ordinal());
+      out.writeUTF(set);
+      out.writeLong(number);
+      out.write(manifest.bytes().toArray());
+      out.writeByte(hashes.size());
+      for (Hash hash : hashes) {
+        out.write(hash.bytes().toArray());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // Writing to memory cannot fail.
+    }
+    return Bytes.of(bytes.toByteArray());
+  }
+
+  static FileSetPeerRequest decode(byte[] encoded) throws IOException {
+    DataInputStream in = new DataInputStream(new ByteArrayInputStream(encoded));
+    int kind = in.readUnsignedByte();
+    if (kind >= Kind.values().length) {
+      throw new IOException("this release does not support file set requests of type " + kind);
+    }
+    String set = in.readUTF();
+    long number = in.readLong();
+    Hash manifest = FileSetLogEntry.readHash(in);
+    List<Hash> hashes = new ArrayList<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      hashes.add(FileSetLogEntry.readHash(in));
+    }
+    return new FileSetPeerRequest(Kind.values()[kind], set, number, manifest, hashes);
+  }
+}

@@ -1,0 +1,211 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.Hash;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.session.Bytes;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Caches the state of the file sets on the other members. Each member publishes a digest of its
+ * states, and this class requests the full states when that digest changes. Thread-safe.
+ */
+final class FileSetPeerStates {
+  private static final Logger log = LoggerFactory.getLogger(FileSetPeerStates.class);
+
+  private final ClusterLink link;
+  private final Supplier<SortedMap<String, FileSetMemberState>> localStates;
+  private final FileSetTimings tuning;
+  private final Map<String, PeerReport> lastReports = new ConcurrentHashMap<>();
+  private final Set<String> pendingRequests = ConcurrentHashMap.newKeySet();
+  private volatile Runnable onUpdate = () -> {};
+  private volatile long sinceNanos = System.nanoTime();
+
+  /**
+   * A member's last response, the time of its arrival, and the state digest that the member had
+   * published at that time.
+   */
+  private record PeerReport(
+      SortedMap<String, FileSetMemberState> states, long atNanos, Bytes stateDigest) {}
+
+  /**
+   * Creates an empty cache.
+   *
+   * @param localStates supplies the state of this member's file sets
+   */
+  FileSetPeerStates(
+      ClusterLink link,
+      Supplier<SortedMap<String, FileSetMemberState>> localStates,
+      FileSetTimings tuning) {
+    this.link = link;
+    this.localStates = localStates;
+    this.tuning = tuning;
+  }
+
+  /** Sets the callback that runs whenever a member has responded with its states. */
+  void setUpdateListener(Runnable listener) {
+    onUpdate = listener;
+  }
+
+  /**
+   * Publishes this member's state digest, and requests the states of members whose cached states
+   * are outdated.
+   *
+   * @param urgent whether to query all reachable balancers regardless of their digests
+   */
+  void poll(boolean urgent) {
+    link.publish(
+        Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
+    Map<String, Bytes> notices = link.notices();
+    for (ClusterLink.Member member : link.members()) {
+      PeerReport last = lastReports.get(member.name());
+      Bytes stateDigest = notices.getOrDefault(member.name(), Bytes.EMPTY);
+      boolean due =
+          urgent
+              || last == null
+              || !last.stateDigest.equals(stateDigest)
+              || hasElapsed(last.atNanos, tuning.stateRefreshInterval());
+      if (due
+          && !member.self()
+          && !member.witness()
+          && member.reachable()
+          && pendingRequests.add(member.name())) {
+        requestStates(member.name(), stateDigest);
+      }
+    }
+  }
+
+  /** Polls every reachable balancer, even if its state seems unchanged. */
+  void pollAll() {
+    poll(/* urgent= */ true);
+  }
+
+  private void requestStates(String member, Bytes stateDigest) {
+    var unused =
+        fetch(member, stateDigest).whenComplete((done, error) -> pendingRequests.remove(member));
+  }
+
+  /**
+   * Requests the file set states of all reachable balancers now. The future completes when every
+   * request has succeeded or failed.
+   */
+  CompletableFuture<Void> refresh() {
+    return CompletableFuture.allOf(
+        link.members().stream()
+            .filter(member -> !member.self() && !member.witness() && member.reachable())
+            .map(member -> fetch(member.name(), Bytes.EMPTY))
+            .toArray(CompletableFuture[]::new));
+  }
+
+  private CompletableFuture<Void> fetch(String member, Bytes stateDigest) {
+    return link.ask(member, FileSetPeerRequest.states().encode())
+        .thenAccept(response -> handleResponse(member, response, stateDigest))
+        .exceptionally(
+            error -> {
+              log.debug("Could not get the state of the file sets from {}.", member, error);
+              return null;
+            });
+  }
+
+  /** Returns the names of the file sets that any member holds, including this member. */
+  SortedSet<String> setNames() {
+    SortedSet<String> names = new TreeSet<>();
+    link.members().forEach(member -> names.addAll(states(member).keySet()));
+    return names;
+  }
+
+  private void handleResponse(String member, byte[] response, Bytes stateDigest) {
+    try {
+      lastReports.put(
+          member,
+          new PeerReport(FileSetMemberState.decode(response), System.nanoTime(), stateDigest));
+      onUpdate.run();
+    } catch (IOException e) {
+      log.warn(
+          "{} reported the state of its file sets in a format that this release cannot read.",
+          member,
+          e);
+    }
+  }
+
+  /**
+   * Restarts the timeout after which a silent member counts as absent. Call this when polling
+   * resumes after a pause.
+   */
+  void resetAbsenceTimer() {
+    sinceNanos = System.nanoTime();
+  }
+
+  /**
+   * Returns the state of a file set on a member, or null if the member lacks the file set or has
+   * never reported.
+   */
+  @Nullable FileSetMemberState state(ClusterLink.Member member, String set) {
+    return states(member).get(set);
+  }
+
+  /**
+   * Returns whether the member has ever reported the state of its file sets. Always true for this
+   * member.
+   */
+  boolean hasReported(ClusterLink.Member member) {
+    return member.self() || lastReports.containsKey(member.name());
+  }
+
+  /** Returns the file set states that a member last reported, by file set name. */
+  SortedMap<String, FileSetMemberState> states(ClusterLink.Member member) {
+    PeerReport last = lastReports.get(member.name());
+    return member.self()
+        ? localStates.get()
+        : last == null ? Collections.emptySortedMap() : last.states;
+  }
+
+  /**
+   * Returns the members that are configured to hold a file set, whether reachable or not.
+   *
+   * @param set null if this member lacks the file set; all balancers are then returned
+   */
+  static List<ClusterLink.Member> members(ClusterLink link, @Nullable FileSet set) {
+    return link.members().stream()
+        .filter(member -> !member.witness())
+        .filter(
+            member ->
+                set == null || set.members().isEmpty() || set.members().contains(member.name()))
+        .toList();
+  }
+
+  /**
+   * Returns the members that a new version must wait for. Omits members that have been silent for
+   * too long or do not have the file set configured.
+   */
+  List<ClusterLink.Member> presentMembers(String name, @Nullable FileSet set) {
+    return members(link, set).stream()
+        .filter(member -> member.self() || !isAbsent(member.name()))
+        .filter(member -> !hasReported(member) || state(member, name) != null)
+        .toList();
+  }
+
+  private boolean isAbsent(String member) {
+    PeerReport last = lastReports.get(member);
+    boolean silent = last == null || hasElapsed(last.atNanos, tuning.absenceTimeout());
+    return silent && hasElapsed(sinceNanos, tuning.absenceTimeout());
+  }
+
+  private static boolean hasElapsed(long sinceNanos, Duration timeout) {
+    return System.nanoTime() - sinceNanos >= timeout.toNanos();
+  }
+}

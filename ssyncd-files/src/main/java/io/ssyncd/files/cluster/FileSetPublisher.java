@@ -1,0 +1,391 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Publishes files of this member as a new version of a file set. Runs on the file set's thread. */
+final class FileSetPublisher {
+  private final LocalTree tree;
+  private final String name;
+  private final FileSetContext shared;
+  private final RecentVersionProposals proposals;
+  private final OwnVersionTracker ownVersions;
+  private final Executor setExecutor;
+  private final Supplier<String> publishBlocker;
+  private final Map<CompletableFuture<FileSetVersion>, AwaitedVersion> awaited = new HashMap<>();
+  private final List<DeferredRequest> deferred = new ArrayList<>();
+  private int proposalsInFlight;
+
+  /** A committed version whose outcome a local caller awaits, and the time of its proposal. */
+  private record AwaitedVersion(long number, long sinceNanos) {}
+
+  /** A publish request that is retried once the version in progress has finished. */
+  private record DeferredRequest(
+      long after, Runnable retry, CompletableFuture<FileSetVersion> done) {}
+
+  /**
+   * Stores a directory's contents so that other members can fetch them, and returns the directory's
+   * manifest.
+   */
+  @FunctionalInterface
+  private interface ManifestCollector {
+    Manifest collect(Manifest before) throws IOException, RefusedException;
+  }
+
+  /**
+   * Creates the publisher.
+   *
+   * @param publishBlocker supplies the reason why publishing is blocked, or an empty string if it
+   *     is allowed
+   * @param setExecutor runs callbacks on the file set's thread
+   */
+  FileSetPublisher(
+      LocalTree tree,
+      FileSetContext shared,
+      RecentVersionProposals proposals,
+      OwnVersionTracker ownVersions,
+      Supplier<String> publishBlocker,
+      Executor setExecutor) {
+    this.tree = tree;
+    this.name = tree.set().name();
+    this.shared = shared;
+    this.proposals = proposals;
+    this.ownVersions = ownVersions;
+    this.setExecutor = setExecutor;
+    this.publishBlocker = publishBlocker;
+  }
+
+  /** See {@link io.ssyncd.files.FileSets#publish}. */
+  void publish(
+      Optional<Path> from,
+      String note,
+      boolean dryRun,
+      boolean force,
+      CompletableFuture<FileSetVersion> done) {
+    ManifestCollector collector =
+        before ->
+            from.isPresent()
+                ? tree.collect(from.get(), before, force)
+                : tree.collect(before, force);
+    ProposalSource source =
+        from.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
+    publish(collector, source, new Options(note, dryRun), done);
+  }
+
+  /** Publishes the edits that the last scan of the live directory found. */
+  void publishScanned(CompletableFuture<FileSetVersion> done) {
+    publish(tree::collectScanned, ProposalSource.LIVE_DIRECTORY, Options.install(""), done);
+  }
+
+  private void publish(
+      ManifestCollector collector,
+      ProposalSource source,
+      Options options,
+      CompletableFuture<FileSetVersion> done) {
+    Runnable retry = () -> publish(collector, source, options, done);
+    try {
+      FileSetVersionHistory now = versionsIfPublishable(retry, done);
+      if (now == null) {
+        return;
+      }
+      FileSetVersion current = now.current();
+      FileSetContentStore contents = shared.contents();
+      FileSetContentStore.LoadedManifest held =
+          current == null
+              ? null
+              : shared.fetch().fetchManifest(name, current.manifest(), current.author());
+      Manifest before = held == null ? Manifest.EMPTY : held.manifest();
+      Hash manifest = contents.storeAndPin(name, "published", () -> collector.collect(before));
+      if (current != null
+          && held != null
+          && !options.dryRun()
+          && held.digest().equals(contents.load(manifest).digest())
+          && (source == ProposalSource.LIVE_DIRECTORY
+              || held.digest().equals(ManifestCodec.digest(tree.read())))) {
+        done.complete(current);
+      } else {
+        ownVersions.recordProposal(now.newestNumber(), manifest, source);
+        proposals.add(now.newestNumber(), manifest, source);
+        propose(now, manifest, options, retry, done);
+      }
+    } catch (RefusedException e) {
+      failWithRefusal(e, done);
+    } catch (IOException | RuntimeException e) {
+      done.completeExceptionally(e);
+    }
+  }
+
+  /** See {@link io.ssyncd.files.FileSets#restore}. */
+  void restore(long number, CompletableFuture<FileSetVersion> done) {
+    Runnable retry = () -> restore(number, done);
+    try {
+      FileSetVersionHistory now = versionsIfPublishable(retry, done);
+      if (now == null) {
+        return;
+      }
+      FileSetVersion old = number == 0 ? previousProvenVersion(now) : now.find(number);
+      if (old == null) {
+        throw new IllegalArgumentException(
+            number == 0
+                ? "there is no earlier version to restore"
+                : "version "
+                    + number
+                    + " is not in the history. Run ssyncdctl files history to list the versions");
+      }
+      // Fetch the contents now, because the other members will request them from this member first.
+      shared
+          .contents()
+          .withoutGarbageCollection(
+              () -> {
+                FileSetContentStore.LoadedManifest named =
+                    shared.fetch().fetchManifest(name, old.manifest(), old.author());
+                shared
+                    .fetch()
+                    .fetchBlobs(name, old.manifest(), named.contents(), old.author(), left -> {});
+                return named;
+              });
+      ownVersions.recordProposal(now.newestNumber(), old.manifest(), ProposalSource.IMPORTED);
+      proposals.add(now.newestNumber(), old.manifest(), ProposalSource.IMPORTED);
+      propose(
+          now,
+          old.manifest(),
+          Options.install("restored from version " + old.number()),
+          retry,
+          done);
+    } catch (RefusedException e) {
+      failWithRefusal(e, done);
+    } catch (IOException | RuntimeException e) {
+      done.completeExceptionally(e);
+    }
+  }
+
+  private void failWithRefusal(RefusedException why, CompletableFuture<FileSetVersion> done) {
+    shared.counters().countRefusal(why.reason());
+    done.completeExceptionally(why);
+  }
+
+  private static @Nullable FileSetVersion previousProvenVersion(FileSetVersionHistory now) {
+    FileSetVersion before = null;
+    for (FileSetVersion each : now.all()) {
+      if (each.state() == State.PROVEN && each.number() < now.currentNumber()) {
+        before = each;
+      }
+    }
+    return before;
+  }
+
+  /**
+   * Returns the version history if this member may publish now. A member must have applied the
+   * current version first, so that a new or emptied host cannot empty the others.
+   *
+   * @param retry run later if the version in progress was proposed by this member or is already
+   *     installed here; null is returned in that case
+   */
+  private @Nullable FileSetVersionHistory versionsIfPublishable(
+      Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {
+    FileSetVersionHistory now = shared.table().historyOf(name);
+    FileSetVersion open = now.inProgress();
+    if (open != null) {
+      deferOrReject(open, retry, done);
+      return null;
+    }
+    String why = publishBlocker.get();
+    if (!why.isEmpty()) {
+      throw new RefusedException(Reason.CONFLICT, why);
+    }
+    if (now.currentNumber() != 0 && !hasAppliedCurrentVersion(now)) {
+      throw new RefusedException(
+          Reason.CONFLICT,
+          "this member has not applied the current version ("
+              + now.currentNumber()
+              + ") yet, so it cannot publish");
+    }
+    return now;
+  }
+
+  /**
+   * Returns whether this member has the current version installed, or a successor that was rolled
+   * back. The rollback itself may be impossible, for example if an upgraded service rejects its old
+   * configuration.
+   */
+  private boolean hasAppliedCurrentVersion(FileSetVersionHistory now) {
+    FileSetVersion live = now.find(tree.liveVersion());
+    return now.currentNumber() == tree.liveVersion()
+        || live != null && live.state() == State.BACK && live.base() == now.currentNumber();
+  }
+
+  /**
+   * Defers a request until the version in progress has finished. Rejects the request instead if
+   * that version comes from another member and is not installed here.
+   */
+  private void deferOrReject(
+      FileSetVersion first, Runnable retry, CompletableFuture<FileSetVersion> done)
+      throws RefusedException {
+    if (!first.author().equals(shared.self()) && first.number() != tree.liveVersion()) {
+      throw new RefusedException(
+          Reason.CONFLICT,
+          first.author()
+              + " published version "
+              + first.number()
+              + " first. Try again after that version is installed");
+    }
+    deferred.add(new DeferredRequest(first.number(), retry, done));
+  }
+
+  private void propose(
+      FileSetVersionHistory now,
+      Hash manifest,
+      Options options,
+      Runnable retry,
+      CompletableFuture<FileSetVersion> done) {
+    long sinceNanos = System.nanoTime();
+    proposalsInFlight++;
+    FileSetLogEntry.StageVersion step =
+        new FileSetLogEntry.StageVersion(
+            name,
+            now.newestNumber(),
+            manifest,
+            shared.self(),
+            options.note(),
+            tree.set().keep(),
+            options.dryRun());
+    var unused =
+        shared
+            .link()
+            .propose(step.encode())
+            .whenComplete(
+                (committed, error) ->
+                    setExecutor.execute(
+                        () ->
+                            onProposalCompleted(step, committed, error, sinceNanos, retry, done)));
+  }
+
+  private void onProposalCompleted(
+      FileSetLogEntry.StageVersion step,
+      @Nullable Committed committed,
+      @Nullable Throwable error,
+      long sinceNanos,
+      Runnable retry,
+      CompletableFuture<FileSetVersion> done) {
+    proposalsInFlight--;
+    FileSetVersion next = shared.table().historyOf(name).firstAfter(step.after());
+    if (committed == null) {
+      done.completeExceptionally(FileSetContext.unwrapCause(error));
+    } else if (next == null) {
+      done.completeExceptionally(
+          new RefusedException(
+              Reason.BOUND,
+              "the cluster has reached its limit of "
+                  + FileSetVersionTable.MAX_SETS
+                  + " file sets"));
+    } else if (committed.outcome() == Outcome.CONFLICT) {
+      try {
+        deferOrReject(next, retry, done);
+      } catch (RefusedException e) {
+        failWithRefusal(e, done);
+      }
+    } else {
+      awaited.put(done, new AwaitedVersion(next.number(), sinceNanos));
+    }
+  }
+
+  /**
+   * Completes the publish requests whose versions have reached a final state, and resumes deferred
+   * requests.
+   */
+  void completeRequests() {
+    FileSetVersionHistory now = shared.table().historyOf(name);
+    Map.copyOf(awaited)
+        .forEach((done, pending) -> completeRequests(now.find(pending.number()), pending, done));
+    if (now.inProgress() == null && now.currentNumber() == tree.liveVersion()) {
+      List<DeferredRequest> ready = List.copyOf(deferred);
+      deferred.clear();
+      ready.forEach(next -> resumeDeferred(next, now.find(next.after())));
+    }
+    if (isIdle()) {
+      shared
+          .contents()
+          .unpin(
+              name,
+              "published"); // The contents are now either referenced by a version or no longer
+      // needed.
+    }
+  }
+
+  /**
+   * Resumes a deferred request. Rejects it if the preceding version was rolled back, because the
+   * rollback may have removed the edits to be published.
+   */
+  private void resumeDeferred(DeferredRequest next, @Nullable FileSetVersion before) {
+    if (before != null && before.state() == State.BACK) {
+      failWithRefusal(
+          new RefusedException(
+              Reason.CONFLICT,
+              "version "
+                  + before.number()
+                  + " was rolled back, and local edits made on top of that version were saved as"
+                  + " conflict copies. Cause of the rollback: "
+                  + before.why()),
+          next.done());
+    } else {
+      next.retry().run();
+    }
+  }
+
+  private void completeRequests(
+      @Nullable FileSetVersion version,
+      AwaitedVersion pending,
+      CompletableFuture<FileSetVersion> done) {
+    if (version == null) {
+      awaited.remove(done);
+      done.completeExceptionally(
+          new LogUnavailableException(
+              "the outcome of version "
+                  + pending.number()
+                  + " is unknown, because the version is no longer in the history"));
+    } else if (version.state() != State.STAGED && version.state() != State.LIVE) {
+      awaited.remove(done);
+      if (version.state() == State.PROVEN) {
+        shared.counters().add("published", 1);
+        shared.counters().add("publish_ms", (System.nanoTime() - pending.sinceNanos()) / 1_000_000);
+      }
+      done.complete(version);
+    }
+  }
+
+  /** Returns whether no publish request is pending. */
+  boolean isIdle() {
+    return proposalsInFlight == 0 && awaited.isEmpty() && deferred.isEmpty();
+  }
+
+  /**
+   * The options of one proposal.
+   *
+   * @param dryRun whether the members only check the version and never install it
+   */
+  private record Options(String note, boolean dryRun) {
+    static Options install(String note) {
+      return new Options(note, /* dryRun= */ false);
+    }
+  }
+}

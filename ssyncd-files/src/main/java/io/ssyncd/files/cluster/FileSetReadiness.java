@@ -1,0 +1,111 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Reports for each file set whether this member has the current version installed. The reasons
+ * contain neither file names nor program output, because they appear on the status page.
+ * Thread-safe.
+ */
+final class FileSetReadiness {
+  /**
+   * The time since which this member has differed from the cluster while {@code version} was
+   * installed.
+   */
+  private record Lag(long version, boolean deliberate, long sinceNanos) {}
+
+  private final LocalFileSets sets;
+  private final Map<String, Lag> lags = new HashMap<>();
+
+  FileSetReadiness(LocalFileSets sets) {
+    this.sets = sets;
+  }
+
+  /**
+   * Returns the readiness of each file set. A difference from the cluster is reported only after
+   * {@link Readiness#MAX_DELAY}, because every edit causes a brief difference.
+   */
+  synchronized Map<String, Readiness> bySubject(long nowNanos) {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    for (FileSetWorker local : sets.all().values()) {
+      FileSetVersion current = sets.shared().table().historyOf(local.name()).current();
+      if (current == null) {
+        continue;
+      }
+      FileSetMemberState state = local.state();
+      Readiness found = evaluate(local, state, current.number());
+      Lag lag = lags.get(local.name());
+      if (found.equals(Readiness.READY)) {
+        lags.remove(local.name());
+      } else if (lag == null
+          || lag.version() != state.liveVersion()
+          || lag.deliberate() != found.deliberate()) {
+        lags.put(local.name(), new Lag(state.liveVersion(), found.deliberate(), nowNanos));
+        found = Readiness.READY;
+      } else if (nowNanos - lag.sinceNanos() <= Readiness.MAX_DELAY.toNanos()) {
+        found = Readiness.READY;
+      }
+      subjects.put("files " + local.name(), found);
+    }
+    for (String name : setsMissingLocally()) {
+      subjects.put(
+          "files " + name,
+          Readiness.notReady("the file set is missing from files.sets on this member"));
+    }
+    return subjects;
+  }
+
+  /**
+   * Returns the file sets that another member configures for all balancers, but that this member's
+   * configuration lacks.
+   */
+  private Set<String> setsMissingLocally() {
+    List<ClusterLink.Member> balancers = FileSetPeerStates.members(sets.shared().link(), null);
+    if (balancers.stream().noneMatch(ClusterLink.Member::self)) {
+      return Set.of();
+    }
+    return balancers.stream()
+        .filter(member -> !member.self() && member.reachable())
+        .flatMap(member -> sets.peers().states(member).entrySet().stream())
+        .filter(set -> sets.find(set.getKey()) == null && set.getValue().liveVersion() != 0)
+        .filter(set -> set.getValue().setup().isForAllBalancers())
+        .map(Map.Entry::getKey)
+        .collect(Collectors.toSet());
+  }
+
+  static Readiness evaluate(FileSetWorker local, FileSetMemberState state, long current) {
+    if (!local.scanError().isEmpty()) {
+      return Readiness.notReady(
+          local.isDirectoryMissing()
+              ? "the file set's directory is missing"
+              : "the files cannot be read, or exceed a file set limit");
+    }
+    if (state.liveVersion() != current) {
+      return !state.isBlocked()
+          ? Readiness.catchingUp("version " + current + " is being applied", 0, Duration.ZERO)
+          : Readiness.notReady(
+              "version " + current + " cannot be applied; see ssyncdctl files status");
+    }
+    if (state.reloaded().matches(current, FileSetStepProgress.State.REFUSED)) {
+      return Readiness.notReady("the service failed to reload version " + current);
+    }
+    if (local.edits().refusalReason() == RefusedException.Reason.SHRUNK) {
+      return Readiness.notReady("more than half of the files were deleted on this member");
+    }
+    return state.matchesVersion() || state.digest() == null
+        ? Readiness.READY
+        : Readiness.notReady(
+                "some local files are not replicated; session replication is not affected")
+            .asDeliberate();
+  }
+}

@@ -1,0 +1,135 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.ScanDepth;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+
+/**
+ * Handles other members' requests about this host's file sets. Never blocks, because disk reads run
+ * on a separate executor.
+ */
+final class FileSetRequestHandler {
+  private final Map<String, FileSetWorker> sets;
+  private final FileSetContext shared;
+  private final Executor disk;
+
+  /** Creates a handler that reads file contents on the {@code disk} executor. */
+  FileSetRequestHandler(Map<String, FileSetWorker> sets, FileSetContext shared, Executor disk) {
+    this.sets = sets;
+    this.shared = shared;
+    this.disk = disk;
+  }
+
+  /** Returns the current state of each of this host's file sets, by name. */
+  SortedMap<String, FileSetMemberState> localStates() {
+    SortedMap<String, FileSetMemberState> states = new TreeMap<>();
+    sets.forEach((name, set) -> states.put(name, set.state()));
+    return states;
+  }
+
+  /**
+   * Handles an encoded request from another member; see {@link
+   * io.ssyncd.log.ReplicatedLog.Questions}. The future fails if the request is refused.
+   */
+  CompletableFuture<byte[]> handle(String from, byte[] bytes) {
+    try {
+      FileSetPeerRequest request = FileSetPeerRequest.decode(bytes);
+      if (request.kind() == FileSetPeerRequest.Kind.STATES) {
+        return CompletableFuture.completedFuture(FileSetMemberState.encode(localStates()));
+      }
+      FileSetWorker set = sets.get(request.set());
+      if (set == null) {
+        throw new IOException("file set " + request.set() + " is not configured on this member");
+      }
+      return switch (request.kind()) {
+        case CHUNK, WHOLE -> {
+          CompletableFuture<byte[]> response = new CompletableFuture<>();
+          disk.execute(() -> completeWithContents(from, set.tree().set(), request, response));
+          yield response;
+        }
+        case RELOAD -> {
+          set.reload(request.number());
+          yield CompletableFuture.completedFuture(new byte[0]);
+        }
+        case VERIFY -> {
+          long before = System.currentTimeMillis();
+          set.execute(() -> set.scan(ScanDepth.ALL_FILES));
+          yield CompletableFuture.completedFuture(
+              ByteBuffer.allocate(Long.BYTES).putLong(before).array());
+        }
+        case DISMISS ->
+            set.dismiss()
+                .thenApply(count -> ByteBuffer.allocate(Integer.BYTES).putInt(count).array());
+        case STATES ->
+            throw new IllegalStateException(
+                "internal error: a request for member states reached the handler for a single file"
+                    + " set");
+      };
+    } catch (IOException | RuntimeException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /**
+   * Reads the requested contents and completes the response. Exceptions are not wrapped, because
+   * operators of the requesting member see their text.
+   */
+  private void completeWithContents(
+      String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {
+    try {
+      response.complete(readContents(from, set, request));
+    } catch (IOException | RuntimeException e) {
+      response.completeExceptionally(e);
+    }
+  }
+
+  /**
+   * Returns the requested file contents, but only to a member that is configured to hold the file
+   * set.
+   */
+  private byte[] readContents(String from, FileSet set, FileSetPeerRequest request)
+      throws IOException {
+    if (FileSetPeerStates.members(shared.link(), set).stream()
+        .noneMatch(to -> to.name().equals(from))) {
+      throw new IOException(from + " is not a member of file set " + set.name());
+    }
+    if (!shared.contents().belongsToSet(set.name(), request.manifest(), request.hashes())) {
+      throw new IOException(
+          "no version of file set "
+              + set.name()
+              + " contains the requested hashes "
+              + request.hashes());
+    }
+    return request.kind() == FileSetPeerRequest.Kind.WHOLE
+        ? readSmallBlobs(request.hashes())
+        : shared
+            .contents()
+            .blobs()
+            .read(request.hashes().get(0), request.number(), FileSetPeerRequest.CHUNK_BYTES);
+  }
+
+  private byte[] readSmallBlobs(List<Hash> wanted) throws IOException {
+    ByteBuffer response = ByteBuffer.allocate(FileSetPeerRequest.CHUNK_BYTES);
+    for (Hash hash : wanted) {
+      int maxBytes = response.remaining() - Short.BYTES;
+      long size = shared.contents().blobs().size(hash);
+      if (size > maxBytes || size < 0 && response.position() > 0) {
+        break; // Return what was read so far. The requester fetches the rest later, possibly from
+        // another
+        // member.
+      }
+      byte[] blob = shared.contents().blobs().read(hash, 0, maxBytes);
+      response.putShort((short) blob.length).put(blob);
+    }
+    return Arrays.copyOf(response.array(), response.position());
+  }
+}

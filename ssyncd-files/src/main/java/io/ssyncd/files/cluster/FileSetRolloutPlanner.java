@@ -1,0 +1,163 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.node.ClusterLink;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides the leader's next step in the rollout of a file set version. Decisions depend only on the
+ * replicated versions and the members' reports, so a new leader can continue a rollout; only the
+ * timeouts restart. Not thread-safe.
+ */
+final class FileSetRolloutPlanner {
+  private final String set;
+  private final FileSetTimings tuning;
+  private final BiFunction<ClusterLink.Member, String, @Nullable FileSetMemberState> states;
+  private final BiConsumer<ClusterLink.Member, Long> reload;
+  private final Map<String, Long> reloadsSince = new HashMap<>();
+  private @Nullable FileSetVersion seen;
+  private long sinceNanos;
+  private final Map<String, Integer> done = new HashMap<>();
+
+  /**
+   * Creates the planner for one file set.
+   *
+   * @param states returns the set's state on a member, or null if it is unknown
+   * @param reload asks a member to reload its service with a version; may be called repeatedly
+   */
+  FileSetRolloutPlanner(
+      String set,
+      FileSetTimings tuning,
+      BiFunction<ClusterLink.Member, String, @Nullable FileSetMemberState> states,
+      BiConsumer<ClusterLink.Member, Long> reload) {
+    this.set = set;
+    this.tuning = tuning;
+    this.states = states;
+    this.reload = reload;
+  }
+
+  /**
+   * Determines the next rollout step.
+   *
+   * @param present the members that the rollout waits for
+   * @return the step to propose to the Raft log, or null if there is none yet
+   */
+  @Nullable FileSetLogEntry nextStep(
+      FileSetVersionHistory versions, List<ClusterLink.Member> present, long nanos) {
+    FileSetVersion open = versions.inProgress();
+    if (open == null || seen == null || !open.equals(seen)) {
+      seen = open;
+      sinceNanos = nanos;
+      done.clear();
+      reloadsSince.clear();
+    }
+    if (open == null) {
+      return null;
+    }
+    return open.state() == State.STAGED
+        ? decideStagedVersion(open, versions.dryRun(), present, nanos)
+        : reloadNext(open, present, nanos);
+  }
+
+  private @Nullable FileSetLogEntry decideStagedVersion(
+      FileSetVersion staged, boolean dryRun, List<ClusterLink.Member> present, long nanos) {
+    int ready = 0;
+    List<String> waiting = new ArrayList<>();
+    for (ClusterLink.Member member : present) {
+      FileSetMemberState state = states.apply(member, set);
+      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.prepared();
+      if (progress.matches(staged.number(), FileSetStepProgress.State.REFUSED)) {
+        return transition(staged, State.DROPPED, member.name() + ": " + progress.reason());
+      }
+      if (progress.matches(staged.number(), FileSetStepProgress.State.READY)) {
+        ready++;
+      } else {
+        if (progress.version() == staged.number()
+            && progress.done() > done.getOrDefault(member.name(), 0)) {
+          done.put(member.name(), progress.done());
+          sinceNanos = nanos;
+        }
+        boolean hasDetail = progress.version() == staged.number() && !progress.reason().isEmpty();
+        waiting.add(member.name() + (hasDetail ? " (" + progress.reason() + ")" : ""));
+      }
+    }
+    if (waiting.isEmpty() && ready > 0) {
+      return transition(staged, dryRun ? State.DROPPED : State.LIVE, "");
+    }
+    return hasElapsed(sinceNanos, nanos, tuning.prepareTimeout())
+        ? transition(
+            staged,
+            State.DROPPED,
+            "the version was not fetched and checked within "
+                + tuning.prepareTimeout().toSeconds()
+                + " s by "
+                + (waiting.isEmpty() ? "any member" : String.join(", ", waiting)))
+        : null;
+  }
+
+  /**
+   * Reloads the members one at a time. The VIP holder goes last, so that a version whose reload
+   * fails never reaches it.
+   */
+  private @Nullable FileSetLogEntry reloadNext(
+      FileSetVersion live, List<ClusterLink.Member> present, long nanos) {
+    List<ClusterLink.Member> reloadOrder =
+        present.stream()
+            .sorted(
+                Comparator.comparing(ClusterLink.Member::holdsAddress)
+                    .thenComparing(ClusterLink.Member::name))
+            .toList();
+    int done = 0;
+    for (ClusterLink.Member member : reloadOrder) {
+      FileSetMemberState state = states.apply(member, set);
+      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.reloaded();
+      if (progress.matches(live.number(), FileSetStepProgress.State.REFUSED)) {
+        return transition(live, State.BACK, member.name() + ": " + progress.reason());
+      }
+      if (state == null || state.liveVersion() != live.number()) {
+        // A member that was unreachable during the check cannot veto the version, but gets time to
+        // catch up.
+        if (state != null
+                && state.prepared().matches(live.number(), FileSetStepProgress.State.REFUSED)
+            || hasElapsed(sinceNanos, nanos, tuning.prepareTimeout())) {
+          continue;
+        }
+        return null;
+      }
+      if (progress.matches(live.number(), FileSetStepProgress.State.READY)) {
+        done++;
+        continue;
+      }
+      Long since = reloadsSince.putIfAbsent(member.name(), nanos);
+      if (since != null && hasElapsed(since, nanos, tuning.reloadTimeout())) {
+        return transition(
+            live,
+            State.BACK,
+            member.name()
+                + " did not reload its service within "
+                + tuning.reloadTimeout().toSeconds()
+                + " s");
+      }
+      reload.accept(member, live.number());
+      return null;
+    }
+    return done > 0 ? transition(live, State.PROVEN, "") : null;
+  }
+
+  private FileSetLogEntry transition(FileSetVersion version, State to, String why) {
+    return new FileSetLogEntry.ChangeState(set, version.number(), to, why);
+  }
+
+  private static boolean hasElapsed(long since, long now, Duration timeout) {
+    return now - since >= timeout.toNanos();
+  }
+}

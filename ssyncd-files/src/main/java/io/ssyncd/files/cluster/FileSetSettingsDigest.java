@@ -1,0 +1,117 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A digest of a member's settings for a file set, which the members compare. The wire format is one
+ * i32 for each setting, followed by the directory ID.
+ *
+ * @param values a hash of each setting's value, in the order of {@link #KEYS}
+ * @param directoryId an ID that is equal for members that share one directory on one host; empty if
+ *     unknown
+ */
+record FileSetSettingsDigest(List<Integer> values, String directoryId) {
+  /**
+   * The settings {@code exclude} and {@code only} share one hash, so that release 1.0.0 sees {@code
+   * only} as a difference in {@code exclude}.
+   */
+  static final String SELECTION_KEY = "exclude or only";
+
+  private static final Logger log = LoggerFactory.getLogger(FileSetSettingsDigest.class);
+
+  private static final List<String> KEYS =
+      List.of("path", "members", "check", "reload", "collect", SELECTION_KEY, "settle", "keep");
+
+  /** Hashes the settings without accessing the disk. The directory ID is left empty. */
+  static FileSetSettingsDigest of(FileSet set) {
+    return new FileSetSettingsDigest(
+        Stream.of(
+                set.path(),
+                set.members(),
+                set.check(),
+                set.reload(),
+                set.auto(),
+                patterns(set),
+                set.settle(),
+                set.keep())
+            .map(value -> value.toString().hashCode())
+            .toList(),
+        "");
+  }
+
+  /**
+   * Returns the patterns to hash. Their order has no effect, but release 1.0.0 compares it, so they
+   * are sorted only if the setting {@code only} is used.
+   */
+  private static List<?> patterns(FileSet set) {
+    return set.only().isEmpty()
+        ? set.exclude()
+        : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));
+  }
+
+  /**
+   * Returns a copy that also identifies the directory at {@code path}, by boot ID, device and
+   * inode.
+   */
+  FileSetSettingsDigest withDirectoryId(Path path) {
+    try {
+      String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
+      return new FileSetSettingsDigest(values, host + Files.getAttribute(path, "fileKey"));
+    } catch (IOException e) {
+      log.debug("Cannot determine whether another member shares the directory {}.", path, e);
+      return new FileSetSettingsDigest(values, "");
+    }
+  }
+
+  /** Returns the names of the settings whose values differ on the other member. */
+  List<String> differingKeys(FileSetSettingsDigest other) {
+    return IntStream.range(0, KEYS.size())
+        .filter(key -> !values.get(key).equals(other.values.get(key)))
+        .mapToObj(KEYS::get)
+        .toList();
+  }
+
+  /**
+   * Returns whether the setting {@code members} is empty, which means that every balancer should
+   * hold the file set.
+   */
+  boolean isForAllBalancers() {
+    return values.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
+  }
+
+  /** Returns the hash of the settings {@code exclude} and {@code only}. */
+  int selectionHash() {
+    return values.get(KEYS.indexOf(SELECTION_KEY));
+  }
+
+  boolean sharesDirectoryWith(FileSetSettingsDigest other) {
+    return !directoryId.isEmpty() && directoryId.equals(other.directoryId);
+  }
+
+  void write(DataOutputStream out) throws IOException {
+    for (int value : values) {
+      out.writeInt(value);
+    }
+    out.writeUTF(directoryId);
+  }
+
+  static FileSetSettingsDigest read(DataInputStream in) throws IOException {
+    List<Integer> values = new ArrayList<>();
+    while (values.size() < KEYS.size()) {
+      values.add(in.readInt());
+    }
+    return new FileSetSettingsDigest(List.copyOf(values), in.readUTF());
+  }
+}

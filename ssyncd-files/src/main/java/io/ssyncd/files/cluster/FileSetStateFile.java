@@ -1,0 +1,186 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.session.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Objects;
+import java.util.Properties;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A small properties file with the local state of a file set that must survive a restart. If the
+ * file is lost, the service is reloaded once more than necessary. Not thread-safe.
+ */
+final class FileSetStateFile {
+  private static final Logger log = LoggerFactory.getLogger(FileSetStateFile.class);
+
+  private static final String RELOADED = "reloaded";
+  private static final String AGREED = "agreed.";
+  private static final String UNPROVEN = "unproven";
+  private static final String PROPOSALS = "proposals";
+  private static final String MANIFEST = "manifest.";
+
+  private final Path file;
+  private Properties properties = new Properties();
+
+  /** Loads the state from the file. The state is empty if the file is missing or unreadable. */
+  FileSetStateFile(Path file) {
+    this.file = file;
+    if (Files.exists(file)) {
+      try (InputStream in = Files.newInputStream(file)) {
+        properties.load(in);
+      } catch (IOException | IllegalArgumentException e) {
+        log.warn("Cannot read the file set state in {}. Continuing with an empty state.", file, e);
+        properties = new Properties();
+      }
+    }
+  }
+
+  /** Returns the version that the service last reloaded, or 0 if it is unknown. */
+  long reloadedVersion() {
+    return readLong(RELOADED);
+  }
+
+  void saveReloadedVersion(long version) throws IOException {
+    Properties next = copy();
+    next.setProperty(RELOADED, Long.toString(version));
+    write(next);
+  }
+
+  /**
+   * Returns the last version that contains this member's edits and is not yet known to be proven,
+   * or 0 if there is none.
+   */
+  long unprovenVersion() {
+    return readLong(UNPROVEN);
+  }
+
+  void saveUnprovenVersion(long version) throws IOException {
+    if (version != unprovenVersion()) {
+      Properties next = copy();
+      next.setProperty(UNPROVEN, Long.toString(version));
+      write(next);
+    }
+  }
+
+  /**
+   * Returns the manifest hash of the source or target version of the last switch, or null for any
+   * other version. The cluster may have pruned that version while this member was offline.
+   */
+  @Nullable Hash manifestHashOf(long version) {
+    String hash = properties.getProperty(MANIFEST + version);
+    return hash == null ? null : new Hash(Bytes.of(HexFormat.of().parseHex(hash)));
+  }
+
+  /**
+   * Persists the target's manifest hash before a version switch. Only the hashes of the source and
+   * target versions are kept.
+   */
+  void recordSwitch(long from, long to, Hash manifest) throws IOException {
+    Properties next = copy();
+    next.keySet()
+        .removeIf(name -> name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + from));
+    next.setProperty(MANIFEST + to, manifest.toString());
+    write(next);
+  }
+
+  /** Returns the proposals that {@link OwnVersionTracker} tracks, the oldest first. */
+  List<OwnVersionTracker.Proposal> proposals() {
+    String[] words = properties.getProperty(PROPOSALS, "").split(" ", -1);
+    List<OwnVersionTracker.Proposal> all = new ArrayList<>();
+    try {
+      for (int at = 0; at + 2 < words.length; at += 3) {
+        Hash manifest = new Hash(Bytes.of(HexFormat.of().parseHex(words[at + 2])));
+        all.add(
+            new OwnVersionTracker.Proposal(
+                Long.parseLong(words[at]), Long.parseLong(words[at + 1]), manifest));
+      }
+    } catch (IllegalArgumentException e) {
+      log.warn("Ignoring the damaged list of proposed versions in {}.", file, e);
+      properties.remove(PROPOSALS);
+      return List.of();
+    }
+    return all;
+  }
+
+  void saveProposals(List<OwnVersionTracker.Proposal> all) throws IOException {
+    if (!all.equals(proposals())) {
+      Properties next = copy();
+      next.setProperty(
+          PROPOSALS,
+          all.stream()
+              .map(each -> each.after() + " " + each.held() + " " + each.manifest())
+              .collect(Collectors.joining(" ")));
+      write(next);
+    }
+  }
+
+  /**
+   * Returns the members that last reported this hash of the {@code exclude} and {@code only}
+   * settings. See {@link FileSelectionGuard}.
+   */
+  Set<String> agreedMembers(int selection) {
+    return properties.stringPropertyNames().stream()
+        .filter(
+            key ->
+                key.startsWith(AGREED)
+                    && properties.getProperty(key).equals(Integer.toString(selection)))
+        .map(key -> key.substring(AGREED.length()))
+        .collect(Collectors.toSet());
+  }
+
+  void saveAgreedMembers(int selection, Set<String> members) throws IOException {
+    Properties next = copy();
+    next.keySet().removeIf(key -> key.toString().startsWith(AGREED));
+    members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(selection)));
+    write(next);
+  }
+
+  private long readLong(String name) {
+    try {
+      return Long.parseLong(properties.getProperty(name, "0"));
+    } catch (NumberFormatException e) {
+      log.warn(
+          "The state file {} has the invalid value {} for {}. The value is ignored.",
+          file,
+          properties.getProperty(name),
+          name);
+      return 0;
+    }
+  }
+
+  private Properties copy() {
+    Properties copy = new Properties();
+    copy.putAll(properties);
+    return copy;
+  }
+
+  /**
+   * Replaces the file atomically. The in-memory state changes only after a successful write, so a
+   * failed update is retried.
+   */
+  private void write(Properties all) throws IOException {
+    if (all.equals(properties)) {
+      return;
+    }
+    OwnFiles.makeDirectory(Objects.requireNonNull(file.getParent()));
+    Path next = file.resolveSibling(file.getFileName() + ".new");
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    all.store(bytes, null);
+    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
+    properties = all;
+  }
+}

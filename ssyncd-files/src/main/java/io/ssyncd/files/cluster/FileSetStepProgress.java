@@ -1,0 +1,60 @@
+package io.ssyncd.files.cluster;
+
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+
+/**
+ * A member's progress in a slow operation on a file set version, such as staging or reloading. The
+ * leader polls this value.
+ *
+ * @param version the version being processed
+ * @param done a counter of completed work; the leader keeps waiting while it grows
+ * @param reason the reason for a refusal or for the last failed attempt; otherwise empty
+ */
+record FileSetStepProgress(long version, State state, int done, String reason) {
+  FileSetStepProgress {
+    reason = FileSetLogEntry.truncate(reason);
+  }
+
+  static final FileSetStepProgress NONE = new FileSetStepProgress(0, State.READY, 0, "");
+
+  enum State {
+    WORKING,
+    READY,
+    REFUSED
+  }
+
+  static FileSetStepProgress working(long version, int done, String reason) {
+    return new FileSetStepProgress(version, State.WORKING, done, reason);
+  }
+
+  static FileSetStepProgress ready(long version) {
+    return new FileSetStepProgress(version, State.READY, 0, "");
+  }
+
+  static FileSetStepProgress refused(long version, String reason) {
+    return new FileSetStepProgress(version, State.REFUSED, 0, reason);
+  }
+
+  boolean matches(long expectedVersion, State in) {
+    return version == expectedVersion && state == in;
+  }
+
+  void write(DataOutputStream out) throws IOException {
+    out.writeLong(version);
+    out.writeByte(state.ordinal());
+    out.writeInt(done);
+    out.writeUTF(reason);
+  }
+
+  static FileSetStepProgress read(DataInputStream in) throws IOException {
+    long version = in.readLong();
+    int state = in.readUnsignedByte();
+    if (state >= State.values().length) {
+      throw new IOException(
+          "a member reported its file set progress with the unknown state code " + state);
+    }
+    return new FileSetStepProgress(version, State.values()[state], in.readInt(), in.readUTF());
+  }
+}

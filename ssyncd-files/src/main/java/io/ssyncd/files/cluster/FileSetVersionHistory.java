@@ -1,0 +1,162 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.log.Outcome;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The immutable version history of one file set, and the rules by which log entries change it.
+ *
+ * <p>At most one version is in progress, which means staged, or live but not yet proven. States
+ * only advance, so an entry that is committed twice takes effect once.
+ *
+ * @param all the retained versions, oldest first
+ * @param keep how many proven versions are retained; as many other versions are retained in
+ *     addition
+ * @param dryRun whether the newest version must never go live
+ */
+record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun) {
+  static final FileSetVersionHistory NONE =
+      new FileSetVersionHistory(List.of(), 1, /* dryRun= */ false);
+
+  FileSetVersionHistory {
+    all = List.copyOf(all);
+  }
+
+  /** Returns the number of the newest version in any state, or 0 if there is none. */
+  long newestNumber() {
+    return all.isEmpty() ? 0 : all.get(all.size() - 1).number();
+  }
+
+  /**
+   * Returns the version that is being rolled out (staged, or live but not yet proven), or null if
+   * there is none.
+   */
+  @Nullable FileSetVersion inProgress() {
+    FileSetVersion last = all.isEmpty() ? null : all.get(all.size() - 1);
+    return last != null && (last.state() == State.STAGED || last.state() == State.LIVE)
+        ? last
+        : null;
+  }
+
+  /**
+   * Returns the version that members should have installed: the newest live or proven one. Returns
+   * null if there is none.
+   */
+  @Nullable FileSetVersion current() {
+    FileSetVersion current = null;
+    for (FileSetVersion each : all) {
+      if (each.state() == State.LIVE || each.state() == State.PROVEN) {
+        current = each;
+      }
+    }
+    return current;
+  }
+
+  /** Returns the number of the {@link #current} version, or 0 if there is none. */
+  long currentNumber() {
+    FileSetVersion current = current();
+    return current == null ? 0 : current.number();
+  }
+
+  @Nullable FileSetVersion find(long number) {
+    return all.stream().filter(each -> each.number() == number).findFirst().orElse(null);
+  }
+
+  /** Returns the first version with a higher number, or null if there is none. */
+  @Nullable FileSetVersion firstAfter(long number) {
+    return all.stream().filter(each -> each.number() > number).findFirst().orElse(null);
+  }
+
+  /** Returns the outcome that applying a log entry would have, without applying it. */
+  Outcome validate(FileSetLogEntry step) {
+    if (step instanceof FileSetLogEntry.StageVersion stage) {
+      FileSetVersion next = firstAfter(stage.after());
+      if (next != null) {
+        return isSame(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
+      }
+      return inProgress() == null && stage.after() == newestNumber()
+          ? Outcome.APPLIED
+          : Outcome.CONFLICT;
+    }
+    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
+    FileSetVersion version = find(move.version());
+    if (version == null) {
+      return Outcome.CONFLICT;
+    }
+    if (version.state() == move.to()) {
+      return Outcome.DUPLICATE;
+    }
+    boolean allowed =
+        switch (move.to()) {
+          case LIVE -> version.state() == State.STAGED && !dryRun;
+          case DROPPED -> version.state() == State.STAGED;
+          case PROVEN, BACK -> version.state() == State.LIVE;
+          case STAGED -> false;
+        };
+    return allowed ? Outcome.APPLIED : Outcome.CONFLICT;
+  }
+
+  private static boolean isSame(FileSetVersion version, FileSetLogEntry.StageVersion stage) {
+    return version.author().equals(stage.author())
+        && version.manifest().equals(stage.manifest())
+        && version.note().equals(stage.note());
+  }
+
+  /**
+   * Returns the history after applying a log entry that {@link #validate} has accepted.
+   *
+   * @param index the entry's log index, which becomes the number of a new version
+   * @param atMs the time at which the entry was proposed
+   */
+  FileSetVersionHistory apply(FileSetLogEntry step, long index, long atMs) {
+    List<FileSetVersion> next = new ArrayList<>(all);
+    if (step instanceof FileSetLogEntry.StageVersion stage) {
+      next.add(
+          new FileSetVersion(
+              index,
+              currentNumber(),
+              stage.manifest(),
+              stage.author(),
+              stage.note(),
+              atMs,
+              State.STAGED,
+              null));
+      int keeps = Math.max(1, Math.min(stage.keep(), FileSetLogEntry.MAX_KEEP));
+      return new FileSetVersionHistory(next, keeps, stage.dryRun()).pruned();
+    }
+    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
+    next.replaceAll(each -> each.number() == move.version() ? withNewState(each, move) : each);
+    return new FileSetVersionHistory(next, keep, dryRun).pruned();
+  }
+
+  private static FileSetVersion withNewState(
+      FileSetVersion version, FileSetLogEntry.ChangeState move) {
+    return new FileSetVersion(
+        version.number(),
+        version.base(),
+        version.manifest(),
+        version.author(),
+        version.note(),
+        version.atMs(),
+        move.to(),
+        move.reason().isEmpty() ? version.why() : move.reason());
+  }
+
+  /**
+   * Removes the oldest versions. Proven versions are counted separately, so that failed attempts
+   * never evict a version that can be restored.
+   */
+  private FileSetVersionHistory pruned() {
+    List<FileSetVersion> kept = new ArrayList<>(all);
+    for (boolean proven : new boolean[] {true, false}) {
+      List<FileSetVersion> some =
+          all.stream().filter(each -> (each.state() == State.PROVEN) == proven).toList();
+      kept.removeAll(some.subList(0, Math.max(0, some.size() - keep)));
+    }
+    return kept.size() == all.size() ? this : new FileSetVersionHistory(kept, keep, dryRun);
+  }
+}

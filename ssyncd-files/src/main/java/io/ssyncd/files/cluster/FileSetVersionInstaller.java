@@ -1,0 +1,237 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.RefusedException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides this member's next step towards the cluster's version of a file set, and retries after a
+ * failure. {@link VersionInstaller} puts the files in place, and {@link ServiceReloader} reloads
+ * the service. Runs on the file set's thread, unless a method says otherwise.
+ */
+final class FileSetVersionInstaller {
+  private static final Logger log = LoggerFactory.getLogger(FileSetVersionInstaller.class);
+
+  private final String name;
+  private final LocalTree tree;
+  private final FileSetStateFile memory;
+  private final FileSetContext shared;
+  private final FileSetContentStore contents;
+  private final RecentVersionProposals proposals;
+  private final OwnVersionTracker ownVersions;
+  private final ReloadState reloadState;
+  private final VersionInstaller installer;
+  private final ServiceReloader reloader;
+
+  private String lagReason = "";
+  private long failedVersion;
+  private long retryAtNanos;
+
+  /**
+   * Creates the installer.
+   *
+   * @param reportState publishes this member's state to the other members; called before slow
+   *     operations
+   */
+  FileSetVersionInstaller(
+      LocalTree tree,
+      FileSetStateFile memory,
+      FileSetContext shared,
+      RecentVersionProposals proposals,
+      OwnVersionTracker ownVersions,
+      Runnable reportState) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.memory = memory;
+    this.shared = shared;
+    this.contents = shared.contents();
+    this.proposals = proposals;
+    this.ownVersions = ownVersions;
+    this.reloadState = new ReloadState(memory);
+    this.installer =
+        new VersionInstaller(
+            tree, memory, shared, proposals, ownVersions, reloadState, reportState);
+    this.reloader = new ServiceReloader(tree, memory, shared, installer, reloadState, reportState);
+  }
+
+  /** Returns the progress of the newest version that this member had to stage and check. */
+  FileSetStepProgress prepareProgress() {
+    return installer.preparationProgress();
+  }
+
+  /** Returns the progress of the newest version that the local service had to reload. */
+  FileSetStepProgress reloadProgress() {
+    return reloadState.progress();
+  }
+
+  /**
+   * Returns why this member cannot reach the cluster's version, or an empty string if there is no
+   * obstacle.
+   */
+  String lagReason() {
+    return lagReason;
+  }
+
+  /**
+   * Allows this member to reload its service for a version that is live but not yet proven. Members
+   * reload one at a time. Any thread may call this method.
+   *
+   * @return false if the permission had already been granted
+   */
+  boolean grantReloadTurn(long version) {
+    return reloadState.permit(version);
+  }
+
+  /**
+   * Returns the staged version if there is one, otherwise the current version, or null if neither
+   * exists.
+   */
+  private @Nullable FileSetVersion targetVersion() {
+    FileSetVersionHistory now = shared.table().historyOf(name);
+    FileSetVersion open = now.inProgress();
+    return open != null && open.state() == State.STAGED ? open : now.current();
+  }
+
+  /**
+   * Performs the next pending installation step, if any. After a failure, does nothing until the
+   * retry delay has passed.
+   */
+  void advance() {
+    installer.ensureLiveManifest();
+    FileSetVersion wanted = targetVersion();
+    long number = wanted == null ? 0 : wanted.number();
+    if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
+      return;
+    }
+    try {
+      if (wanted != null && needsWork(wanted)) {
+        shared.awaitReadBarrier();
+        if (!wanted.equals(targetVersion())) {
+          return;
+        }
+        install(wanted);
+      }
+      installer.discardStagedUnless(number);
+      ownVersions.processOutcome();
+      FileSetVersion own = shared.table().historyOf(name).find(memory.unprovenVersion());
+      if (own != null && own.state() == State.PROVEN) {
+        memory.saveUnprovenVersion(0);
+      }
+      FileSetStepProgress reloaded = reloadState.progress();
+      if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
+        reloadState.reset(); // The version that failed on this member was rolled back, so clear the
+        // failure.
+      }
+      failedVersion = 0;
+      lagReason = wanted == null ? describeImpossibleRollback() : "";
+    } catch (RefusedException e) {
+      shared.counters().countRefusal(e.reason());
+      recordFailure(number, shared.tuning().refusedRetryDelay(), e);
+    } catch (IOException e) {
+      recordFailure(number, shared.tuning().retryDelay(), e);
+    }
+  }
+
+  /**
+   * Verifies the stored contents of the live version, and rebuilds damaged contents from the live
+   * directory.
+   */
+  void repairStoredContents() {
+    installer.verifyRollbackCopy();
+  }
+
+  /**
+   * Returns a problem description if the installed version failed but has no earlier version to
+   * roll back to; otherwise an empty string.
+   */
+  private String describeImpossibleRollback() {
+    FileSetVersion live = shared.table().historyOf(name).find(tree.liveVersion());
+    return live == null || live.state() != State.BACK
+        ? ""
+        : "version "
+            + live.number()
+            + " failed to reload, but there is no earlier version to roll back to. The new files"
+            + " stay in place. The previous files are in "
+            + tree.set().path().resolve(".ssyncd/aside");
+  }
+
+  private void recordFailure(long version, Duration pause, Exception why) {
+    failedVersion = version;
+    retryAtNanos = System.nanoTime() + pause.toNanos();
+    String text = "version " + version + " cannot be applied: " + FileSetContext.errorMessage(why);
+    if (!text.equals(lagReason)) {
+      log.warn("File set {}: {}", name, text);
+    }
+    lagReason = text;
+  }
+
+  private boolean needsWork(FileSetVersion wanted) {
+    return wanted.state() == State.STAGED
+        ? !prepareProgress().matches(wanted.number(), FileSetStepProgress.State.READY)
+        : wanted.number() != tree.liveVersion() || reloadState.isDue(wanted);
+  }
+
+  private void install(FileSetVersion wanted) throws IOException, RefusedException {
+    if (wanted.number() != tree.liveVersion()) {
+      installer.prepare(wanted);
+      if (wanted.state() == State.STAGED) {
+        return;
+      }
+      installer.switchOrRefuse(wanted);
+    }
+    if (reloadState.isDue(wanted)) {
+      reloader.reload(wanted);
+    }
+  }
+
+  /**
+   * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
+   * may call this method.
+   */
+  void interrupt(Thread thread) {
+    installer.interrupt(thread);
+  }
+
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
+  @Nullable Hash manifestOf(long version) {
+    return installer.manifestOf(version);
+  }
+
+  /**
+   * Installs the newest proven version whose contents are completely stored on this host. Needs no
+   * quorum.
+   *
+   * @throws IOException if there is no such version, or if the installation fails
+   */
+  FileSetVersion restoreLastKnown() throws IOException, RefusedException {
+    repairStoredContents();
+    List<FileSetVersion> all = new ArrayList<>(shared.table().historyOf(name).all());
+    Collections.reverse(all);
+    for (FileSetVersion each : all) {
+      if (each.state() == State.PROVEN && contents.isComplete(each.manifest())) {
+        installer.discardStagedUnless(0);
+        installer.prepare(each);
+        proposals.withdrawLiveProposals();
+        installer.switchTo(each, Cause.LAST_KNOWN);
+        reloader.reload(each);
+        return each;
+      }
+    }
+    throw new IOException(
+        "this member has no complete version of file set " + name + " to restore");
+  }
+}

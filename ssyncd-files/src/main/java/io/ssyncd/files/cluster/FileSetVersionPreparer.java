@@ -1,0 +1,171 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.function.Consumer;
+
+/**
+ * Fetches, stages and checks one version of a file set at a time on this member. Runs on the file
+ * set's thread.
+ */
+final class FileSetVersionPreparer {
+  /**
+   * After this many consecutive write failures, this member rejects the version, so that the other
+   * members stop waiting.
+   */
+  private static final int MAX_WRITE_FAILURES = 3;
+
+  private final String name;
+  private final LocalTree tree;
+  private final FileSetContext shared;
+  private final RecentVersionProposals proposals;
+  private final Runnable reportState;
+  private final Consumer<FileSetStepProgress> onAcceptedVersionFailed;
+
+  private FileSetStepProgress progress = FileSetStepProgress.NONE;
+  private int writeFailures;
+  private long reportedNanos;
+
+  /** The last version that this member reported as ready. */
+  private long acceptedVersion;
+
+  /**
+   * Creates a preparer with no version staged.
+   *
+   * @param reportState publishes this member's state to the other members
+   * @param onAcceptedVersionFailed called if this member cannot stage a version again after having
+   *     accepted it
+   */
+  FileSetVersionPreparer(
+      LocalTree tree,
+      FileSetContext shared,
+      RecentVersionProposals proposals,
+      Runnable reportState,
+      Consumer<FileSetStepProgress> onAcceptedVersionFailed) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.shared = shared;
+    this.proposals = proposals;
+    this.reportState = reportState;
+    this.onAcceptedVersionFailed = onAcceptedVersionFailed;
+  }
+
+  /** Returns the progress of the newest version that this member had to prepare. */
+  FileSetStepProgress progress() {
+    return progress;
+  }
+
+  /**
+   * Records that no usable version is staged, because a version switch has consumed or damaged the
+   * staged files.
+   */
+  void reset() {
+    progress = FileSetStepProgress.NONE;
+  }
+
+  /**
+   * Fetches, stages and checks a version, unless it is already prepared.
+   *
+   * @param keepOutgoing stores the live version's contents that the given manifest lacks, so that a
+   *     rollback is possible
+   */
+  void prepare(FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> keepOutgoing)
+      throws IOException, RefusedException {
+    long number = version.number();
+    if (progress.matches(number, FileSetStepProgress.State.READY)) {
+      return;
+    }
+    discardUnless(number);
+    reportProgress(number, 0);
+    try {
+      if (version.state() == State.STAGED
+          && proposals.isWithdrawn(shared.table().historyOf(name), version)) {
+        throw new RefusedException(
+            RefusedException.Reason.CONFLICT,
+            "ssyncdctl files restore --last-known cancelled this version before it was"
+                + " installed");
+      }
+      stage(number, shared.contents().withoutGarbageCollection(() -> fetch(version, keepOutgoing)));
+      acceptedVersion = number;
+      progress = FileSetStepProgress.ready(number);
+    } catch (RefusedException e) {
+      progress = FileSetStepProgress.refused(number, FileSetContext.errorMessage(e));
+      throw e;
+    } catch (IOException e) {
+      // The caller retries, because a member that has the file contents may become reachable in
+      // time.
+      progress =
+          FileSetStepProgress.working(number, progress.done(), FileSetContext.errorMessage(e));
+      throw e;
+    }
+  }
+
+  private Manifest fetch(
+      FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> keepOutgoing)
+      throws IOException, RefusedException {
+    Hash hash = version.manifest();
+    FileSetContentStore.LoadedManifest named =
+        shared.fetch().fetchManifest(name, hash, version.author());
+    keepOutgoing.accept(named);
+    int total = named.manifest().entries().size() + 1;
+    shared
+        .fetch()
+        .fetchBlobs(
+            name,
+            hash,
+            named.contents(),
+            version.author(),
+            left -> reportProgress(version.number(), total - left));
+    return named.manifest();
+  }
+
+  private void reportProgress(long version, int done) {
+    // Keep the previous attempt's error, so that it can be reported if this attempt times out.
+    progress =
+        FileSetStepProgress.working(
+            version, done, progress.version() == version ? progress.reason() : "");
+    // Report at most once per tick, because a report reads the disk and the leader polls no more
+    // often.
+    if (done == 0 || System.nanoTime() - reportedNanos > shared.tuning().tick().toNanos()) {
+      reportedNanos = System.nanoTime();
+      reportState.run();
+    }
+  }
+
+  private void stage(long number, Manifest next) throws IOException, RefusedException {
+    try {
+      int fetched = next.entries().size() + 1;
+      tree.stage(number, next, written -> reportProgress(number, fetched + written));
+      writeFailures = 0;
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      if (++writeFailures >= MAX_WRITE_FAILURES) {
+        writeFailures = 0;
+        String why = "the new files cannot be written: " + FileSetContext.errorMessage(e);
+        if (acceptedVersion == number) {
+          onAcceptedVersionFailed.accept(FileSetStepProgress.refused(number, why));
+        }
+        throw new RefusedException(RefusedException.Reason.BOUND, why);
+      }
+      throw e;
+    }
+  }
+
+  /** Deletes the staged version unless its number is {@code wanted}. */
+  void discardUnless(long wanted) throws IOException {
+    long last = progress.version();
+    if (last != 0 && last != wanted) {
+      if (last != tree.liveVersion()) {
+        tree.unstage(last);
+      }
+      progress = FileSetStepProgress.NONE;
+    }
+  }
+}

@@ -1,0 +1,212 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Switches the live directory to a prepared version, and decides whether the previous version's
+ * files must be saved as conflict copies. Runs on the file set's thread.
+ */
+final class FileSetVersionSwitcher {
+  private static final Logger log = LoggerFactory.getLogger(FileSetVersionSwitcher.class);
+
+  private final String name;
+  private final LocalTree tree;
+  private final FileSetStateFile memory;
+  private final FileSetContext shared;
+  private final FileSetContentStore contents;
+  private final RecentVersionProposals proposals;
+  private final OwnVersionTracker ownVersions;
+
+  /** Held during a switch, so that no interrupt leaves the directory between two versions. */
+  private final Lock switchLock = new ReentrantLock();
+
+  /**
+   * The installed version if this member published it with {@code --from} or by a restore;
+   * otherwise 0.
+   */
+  private long importedVersion;
+
+  FileSetVersionSwitcher(
+      LocalTree tree,
+      FileSetStateFile memory,
+      FileSetContext shared,
+      RecentVersionProposals proposals,
+      OwnVersionTracker ownVersions) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.memory = memory;
+    this.shared = shared;
+    this.contents = shared.contents();
+    this.proposals = proposals;
+    this.ownVersions = ownVersions;
+  }
+
+  /** Switches to a prepared version. {@link #interrupt} waits until this returns. */
+  void switchTo(FileSetVersion next, Cause cause) throws IOException {
+    switchLock.lock();
+    try {
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("the daemon is stopping");
+      }
+      switchNow(next, cause);
+    } finally {
+      switchLock.unlock();
+    }
+  }
+
+  /**
+   * Interrupts the given thread as soon as no version switch is in progress. Any thread may call
+   * this method.
+   */
+  void interrupt(Thread thread) {
+    switchLock.lock();
+    try {
+      thread.interrupt();
+    } finally {
+      switchLock.unlock();
+    }
+  }
+
+  private void switchNow(FileSetVersion next, Cause cause) throws IOException {
+    if (tree.liveVersion() == 0) {
+      memory.saveReloadedVersion(
+          0); // The service may have started with an empty directory, so force a reload.
+    }
+    long base = tree.resumeInterruptedSwitch();
+    FileSetVersionHistory versions = shared.table().historyOf(name);
+    FileSetVersion own = ownVersions.ownVersionBasedOn(versions, base);
+    // A locally reverted file looks unedited if this member's own proposal cannot serve as the
+    // merge base. That happens if the cluster has pruned the proposed version, or if the directory
+    // has no version and may be on another disk.
+    boolean inDoubt = base == 0 ? own != null : ownVersions.mayHavePrunedOwnVersion(versions, base);
+    if (base == 0) {
+      own = null;
+    }
+    if (own != null && own.number() < next.number()) {
+      // This member never recorded its own version as installed. Edits made since the proposal are
+      // based on that version.
+      Manifest proposed = shared.fetch().fetchManifest(name, own.manifest(), "").manifest();
+      memory.recordSwitch(base, own.number(), own.manifest());
+      tree.markPublished(own.number(), proposed);
+      base = own.number();
+    }
+    boolean madeFromLiveDirectory =
+        proposals.isMadeFromLiveDirectory(versions, next)
+            || (own != null && own.number() == next.number());
+    Manifest manifest = contents.load(next.manifest()).manifest();
+    boolean preserveBase =
+        holdsUnprovenEdits(versions, base) || rewroteRolledBackFile(versions.find(base), manifest);
+    boolean duplicate =
+        next.state() != State.PROVEN
+            && !madeFromLiveDirectory
+            && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
+    if (duplicate && !preserveBase) {
+      memory.saveUnprovenVersion(
+          next.number()); // Persist this before the switch, so that it survives a crash during the
+      // switch.
+    }
+    memory.recordSwitch(base, next.number(), next.manifest());
+    boolean savedConflictCopies = false;
+    if (cause.keepsNonConflictingEdits() && madeFromLiveDirectory) {
+      tree.markPublished(next.number(), manifest);
+    } else {
+      Cause actual = preserveBase && cause.keepsNonConflictingEdits() ? Cause.ROLLED_BACK : cause;
+      savedConflictCopies = tree.switchTo(next.number(), manifest, actual, preserveBase || inDoubt);
+      Hash forgotten =
+          preserveBase && versions.find(base) == null ? memory.manifestHashOf(base) : null;
+      if (forgotten != null && contents.blobs().has(forgotten)) {
+        tree.preserveRolledBack(base, contents.load(forgotten).manifest(), manifest);
+      }
+    }
+    if (next.number() != base) {
+      importedVersion = proposals.isImported(versions, next) ? next.number() : 0;
+    }
+    memory.saveUnprovenVersion(duplicate || isUnprovenEdit(next) ? next.number() : 0);
+    proposals.clear();
+    contents.pin(name, "held", next.manifest());
+    contents.unpin(name, "read");
+    log.info(
+        "File set {}: version {}, published by {}, is live.", name, next.number(), next.author());
+    if (savedConflictCopies) {
+      log.warn(
+          "File set {}: version {} overwrote local edits. They are saved as conflict copies in"
+              + " .ssyncd/aside.",
+          name,
+          next.number());
+      shared.counters().add("aside", 1);
+    }
+  }
+
+  /**
+   * Returns whether the directory contains this member's edits from a version that was never
+   * proven. A switch must preserve those files like unpublished edits.
+   */
+  private boolean holdsUnprovenEdits(FileSetVersionHistory versions, long base) {
+    FileSetVersion held = versions.find(base);
+    if (held == null ? base != 0 && memory.unprovenVersion() == base : isUnprovenEdit(held)) {
+      return true;
+    }
+    // An interrupted switch may have left files of a later version.
+    return tree.liveVersion() != base
+        && versions.all().stream()
+            .anyMatch(
+                each -> each.number() > base && each.state() == State.BACK && isUnprovenEdit(each));
+  }
+
+  private boolean isUnprovenEdit(FileSetVersion version) {
+    return version.state() != State.PROVEN
+        && (memory.unprovenVersion() == version.number()
+            || (version.author().equals(shared.self()) && version.number() != importedVersion));
+  }
+
+  private boolean rewroteRolledBackFile(@Nullable FileSetVersion held, Manifest next)
+      throws IOException {
+    return held != null
+        && held.state() == State.BACK
+        && hasDuplicateEdit(held.number(), next, DuplicateEdits::madeAfterSwitch);
+  }
+
+  /**
+   * Returns whether {@code detector} finds a local edit that duplicates a change between the two
+   * versions. Returns true if the comparison fails, because a false positive only costs a conflict
+   * copy.
+   */
+  private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
+      throws IOException {
+    Hash held = base == 0 ? null : manifestOf(base);
+    if (held == null) {
+      return base != 0;
+    }
+    try {
+      return detector.finds(
+          shared.fetch().fetchManifest(name, held, "").manifest(), tree.read(), next);
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException | RefusedException e) {
+      log.debug("File set {}: cannot compare the directory with version {}.", name, base, e);
+      return true;
+    }
+  }
+
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
+  @Nullable Hash manifestOf(long version) {
+    FileSetVersion known = shared.table().historyOf(name).find(version);
+    return known == null ? memory.manifestHashOf(version) : known.manifest();
+  }
+}

@@ -1,0 +1,163 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.Hash;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.math.BigInteger;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * The replicated state machine that holds the version history of every file set. It is identical on
+ * all members, including witnesses. Any thread may read it.
+ *
+ * <pre>
+ * snapshot: version u8 = 1 | n u8, set[n]
+ * set:      name | keep u8 | dry run u8 | n u8, version[n]
+ * version:  number i64 | base i64 | manifest[32] | author | note | atMs i64 | state u8 | why
+ * </pre>
+ */
+final class FileSetVersionTable implements StateMachine {
+  /**
+   * The maximum number of file sets that have ever had a version. It is twice the configuration
+   * limit, because removed file sets stay in the table.
+   */
+  static final int MAX_SETS = 2 * FileSet.MAX_SETS;
+
+  private final Consumer<String> onSetChanged;
+  private volatile SortedMap<String, FileSetVersionHistory> sets = Collections.emptySortedMap();
+
+  /**
+   * Creates an empty table.
+   *
+   * @param onSetChanged called with the name of each file set whose versions change
+   */
+  FileSetVersionTable(Consumer<String> onSetChanged) {
+    this.onSetChanged = onSetChanged;
+  }
+
+  /** Returns the version history of a file set, which is empty if no version was ever published. */
+  FileSetVersionHistory historyOf(String set) {
+    return sets.getOrDefault(set, FileSetVersionHistory.NONE);
+  }
+
+  /** Returns the version histories by file set name. */
+  SortedMap<String, FileSetVersionHistory> all() {
+    return sets;
+  }
+
+  @Override
+  public Outcome apply(long index, byte[] entry) {
+    return apply(index, 0, entry);
+  }
+
+  @Override
+  public Outcome apply(long index, long atMs, byte[] entry) {
+    FileSetLogEntry step;
+    try {
+      step = FileSetLogEntry.decode(entry);
+    } catch (IOException e) {
+      return Outcome.MALFORMED;
+    }
+    FileSetVersionHistory before = historyOf(step.set());
+    Outcome outcome = before.validate(step);
+    if (outcome == Outcome.APPLIED) {
+      if (!sets.containsKey(step.set()) && sets.size() >= MAX_SETS) {
+        return Outcome.CONFLICT;
+      }
+      SortedMap<String, FileSetVersionHistory> next = new TreeMap<>(sets);
+      next.put(step.set(), before.apply(step, index, atMs));
+      sets = Collections.unmodifiableSortedMap(next);
+      onSetChanged.accept(step.set());
+    }
+    return outcome;
+  }
+
+  @Override
+  public long stateDigest() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try {
+      writeSnapshot(bytes);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // Writing to memory cannot fail.
+    }
+    return new BigInteger(Hash.of(bytes.toByteArray()).bytes().toArray()).longValue();
+  }
+
+  @Override
+  public void writeSnapshot(OutputStream to) throws IOException {
+    SortedMap<String, FileSetVersionHistory> now = sets;
+    DataOutputStream out = new DataOutputStream(to);
+    out.writeByte(FileSetLogEntry.FORMAT);
+    out.writeByte(now.size());
+    for (SortedMap.Entry<String, FileSetVersionHistory> set : now.entrySet()) {
+      out.writeUTF(set.getKey());
+      out.writeByte(set.getValue().keep());
+      out.writeBoolean(set.getValue().dryRun());
+      out.writeByte(set.getValue().all().size());
+      for (FileSetVersion version : set.getValue().all()) {
+        out.writeLong(version.number());
+        out.writeLong(version.base());
+        out.write(version.manifest().bytes().toArray());
+        out.writeUTF(version.author());
+        out.writeUTF(version.note());
+        out.writeLong(version.atMs());
+        out.writeByte(version.state().ordinal() + 1);
+        out.writeUTF(version.why() == null ? "" : version.why());
+      }
+    }
+    out.flush();
+  }
+
+  @Override
+  public void readSnapshot(InputStream from) throws IOException {
+    DataInputStream in = new DataInputStream(from);
+    int format = in.readUnsignedByte();
+    if (format != FileSetLogEntry.FORMAT) {
+      throw new IOException(
+          "the Raft snapshot stores file sets in format "
+              + format
+              + ", but this release reads only format "
+              + FileSetLogEntry.FORMAT);
+    }
+    SortedMap<String, FileSetVersionHistory> read = new TreeMap<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      String name = in.readUTF();
+      int keep = in.readUnsignedByte();
+      boolean dryRun = in.readBoolean();
+      List<FileSetVersion> versions = new ArrayList<>();
+      for (int more = in.readUnsignedByte(); more > 0; more--) {
+        versions.add(readVersion(in));
+      }
+      read.put(name, new FileSetVersionHistory(versions, keep, dryRun));
+    }
+    sets = Collections.unmodifiableSortedMap(read);
+    read.keySet().forEach(onSetChanged);
+  }
+
+  private static FileSetVersion readVersion(DataInputStream in) throws IOException {
+    long number = in.readLong();
+    long base = in.readLong();
+    Hash manifest = FileSetLogEntry.readHash(in);
+    String author = in.readUTF();
+    String note = in.readUTF();
+    long atMs = in.readLong();
+    FileSetVersion.State state = FileSetLogEntry.readState(in);
+    String why = in.readUTF();
+    return new FileSetVersion(
+        number, base, manifest, author, note, atMs, state, why.isEmpty() ? null : why);
+  }
+}

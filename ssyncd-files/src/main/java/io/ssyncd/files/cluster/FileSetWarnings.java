@@ -1,0 +1,212 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningSubjects;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** Builds the operator warnings for one file set. The warning codes are stable. */
+final class FileSetWarnings {
+  private final LocalFileSets sets;
+  private final FileSetWorker local;
+  private final FileSet set;
+  private final List<Warning> all = new ArrayList<>();
+
+  private FileSetWarnings(LocalFileSets sets, FileSetWorker local) {
+    this.sets = sets;
+    this.local = local;
+    this.set = local.tree().set();
+  }
+
+  static List<Warning> of(LocalFileSets sets, FileSetWorker local) {
+    FileSetWarnings warnings = new FileSetWarnings(sets, local);
+    warnings.addMemberWarnings();
+    warnings.addLocalWarnings();
+    return warnings.all;
+  }
+
+  /**
+   * Returns the warnings that also appear on witnesses and on members that do not hold the file
+   * set.
+   */
+  static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
+    List<Warning> all = new ArrayList<>();
+    FileSetVersionHistory versions = sets.shared().table().historyOf(set);
+    // After a restart, members report their installed version before the log replay shows that a
+    // version exists.
+    boolean started = versions.current() != null;
+    for (ClusterLink.Member member : sets.shared().link().members()) {
+      FileSetMemberState state = sets.peers().state(member, set);
+      if (state != null) {
+        started |= state.liveVersion() != 0;
+        all.addAll(conflictCopyWarnings(set, member.name(), state.displaced()));
+        if (!member.self() && member.reachable() && !state.withheld().isEmpty()) {
+          String text =
+              "some files on "
+                  + member.name()
+                  + " are not replicated: "
+                  + state.withheld().replaceAll("\\p{Cc}", "?");
+          all.add(
+              WarningField.MEMBER.addTo(
+                  warning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
+        }
+      }
+    }
+    if (!started) {
+      all.add(
+          warning(
+              WarningCatalogue.FILES_NOT_STARTED,
+              set,
+              "no version has been published yet, so no files are replicated"));
+    }
+    return all;
+  }
+
+  private static List<Warning> conflictCopyWarnings(
+      String set, String member, ConflictCopyReport report) {
+    List<String> lines = new ArrayList<>(report.newest());
+    if (report.count() > lines.size()) {
+      lines.add(
+          (report.count() - lines.size())
+              + " older edits were also overwritten. Their conflict copies are in .ssyncd/aside");
+    }
+    return lines.stream()
+        .map(line -> warning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
+        .map(warning -> WarningField.MEMBER.addTo(warning, member))
+        .toList();
+  }
+
+  private void add(WarningCatalogue entry, String text) {
+    all.add(warning(entry, text));
+  }
+
+  private void addLagWarning(ClusterLink.Member member, String text) {
+    Warning warning = warning(WarningCatalogue.FILES_BEHIND, member.name() + text);
+    all.add(WarningField.MEMBER.addTo(warning, member.name()));
+  }
+
+  private Warning warning(WarningCatalogue entry, String text) {
+    return warning(entry, set.name(), text);
+  }
+
+  private static Warning warning(WarningCatalogue entry, String set, String text) {
+    return entry.with(
+        "file set " + set + ": " + text,
+        WarningField.SUBJECT.withValue(WarningSubjects.ofFileSet(set)));
+  }
+
+  private void addMemberWarnings() {
+    FileSetVersion current = sets.shared().table().historyOf(set.name()).current();
+    List<ClusterLink.Member> members = FileSetPeerStates.members(sets.shared().link(), set);
+    List<String> copies = new ArrayList<>();
+    SortedMap<String, String> others = new TreeMap<>();
+    membersWithoutFilesSection()
+        .forEach(member -> others.put(member, "has no files section in its configuration"));
+    for (ClusterLink.Member member : members) {
+      FileSetMemberState state = sets.peers().state(member, set.name());
+      if (state == null) {
+        if (sets.peers().hasReported(member)) {
+          others.put(member.name(), "does not have this file set in its configuration");
+        }
+        continue;
+      }
+      FileSetSettingsDigest own = local.state().setup();
+      List<String> keys = own.differingKeys(state.setup());
+      if (!member.self() && own.sharesDirectoryWith(state.setup())) {
+        others.put(
+            member.name(), "shares one directory with this member, so it holds no separate copy");
+      } else if (!keys.isEmpty()) {
+        others.put(member.name(), "has a different setting for " + String.join(", ", keys));
+      }
+      if (current != null && state.liveVersion() == current.number()) {
+        copies.add(member.name());
+        if (state.reloaded().matches(current.number(), FileSetStepProgress.State.REFUSED)) {
+          addLagWarning(
+              member,
+              " has the current version, but its service failed to reload: "
+                  + state.reloaded().reason());
+        }
+      } else if (current != null && state.isBlocked()) {
+        addLagWarning(member, " does not have the current version: " + state.problem());
+      } else if (state.liveVersion() != 0 && state.isBlocked()) {
+        addLagWarning(member, ": " + state.problem());
+      }
+    }
+    if (!others.isEmpty()) {
+      add(
+          WarningCatalogue.FILES_DIFFER,
+          others.entrySet().stream()
+              .map(each -> each.getKey() + " " + each.getValue())
+              .collect(Collectors.joining("; ")));
+    }
+    // Members switch one by one, so an unproven version briefly has a single copy.
+    boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
+    if (proven && members.size() > 1 && copies.size() == 1) {
+      add(
+          WarningCatalogue.FILES_ONE_COPY,
+          "only "
+              + copies.get(0)
+              + " has the current version. Bring another member of the file set back online");
+    }
+  }
+
+  /**
+   * Returns the reachable members, including witnesses, that do not run file set replication. No
+   * version can be published until they do.
+   */
+  private List<String> membersWithoutFilesSection() {
+    ClusterLink link = sets.shared().link();
+    Set<String> with = link.notices().keySet();
+    return link.members().stream()
+        .filter(member -> !member.self() && member.reachable() && !with.contains(member.name()))
+        .map(ClusterLink.Member::name)
+        .toList();
+  }
+
+  private void addLocalWarnings() {
+    List<Path> aside = local.conflictDirectories();
+    if (!aside.isEmpty()) {
+      add(
+          WarningCatalogue.FILES_ASIDE,
+          "this member keeps conflict copies of overwritten local edits in "
+              + aside.get(0)
+              + (aside.size() > 1 ? " and " + (aside.size() - 1) + " other directories" : ""));
+    }
+    if (!local.tree().isWatched() && !local.isDirectoryMissing()) {
+      add(
+          WarningCatalogue.FILES_UNWATCHED,
+          "the inotify watch limit is reached, so edits are detected late. Raise"
+              + " fs.inotify.max_user_watches");
+    }
+    List<WithheldPath> withheld = local.tree().withheldPaths();
+    if (!withheld.isEmpty()) {
+      add(
+          WarningCatalogue.FILES_WITHHELD,
+          "some files on this member are not replicated: " + WithheldPath.describe(withheld));
+    }
+    String unpublished = local.edits().problem();
+    if (!local.scanError().isEmpty()) {
+      add(
+          local.isDirectoryMissing()
+              ? WarningCatalogue.FILES_SHRUNK
+              : WarningCatalogue.FILES_UNPUBLISHED,
+          local.scanError());
+    } else if (local.edits().refusalReason() == RefusedException.Reason.SHRUNK) {
+      add(WarningCatalogue.FILES_SHRUNK, unpublished);
+    } else if (!unpublished.isEmpty()) {
+      add(WarningCatalogue.FILES_UNPUBLISHED, unpublished);
+    }
+  }
+}

@@ -1,0 +1,455 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs one file set on this host, on a dedicated thread that is the only one to modify the
+ * directory. The thread installs the cluster's versions, publishes local edits, scans the files,
+ * and maintains the state that is reported to other members.
+ */
+final class FileSetWorker implements AutoCloseable {
+  private static final int MAX_QUEUED_TASKS = 64;
+  private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
+
+  /**
+   * Recording the history of ongoing edits takes at most one part in this many of the thread's
+   * time.
+   */
+  private static final int OBSERVE_INTERVAL_FACTOR = 5;
+
+  private static final Logger log = LoggerFactory.getLogger(FileSetWorker.class);
+
+  private final String name;
+  private final LocalTree tree;
+  private final FileSetContext shared;
+  private final FileSetVersionInstaller steps;
+  private final FileSetPublisher publishing;
+  private final LocalEditPublisher edits;
+  private final ConflictCopyTracker copies;
+  private final FileSetStateFile memory;
+  private final FileSelectionGuard agreement;
+  private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+  private final AtomicBoolean wakePending = new AtomicBoolean();
+  private final Thread thread;
+
+  private FileSetSettingsDigest setup;
+  private @Nullable Hash digest;
+  private @Nullable Hash lastFullScanManifest;
+  private long readMs;
+  private boolean matchesLiveVersion;
+  private boolean compared;
+  private long scannedVersion = -1;
+  private long observeNanos = System.nanoTime();
+  private volatile boolean changed;
+  private volatile String unreadable = "";
+  private volatile boolean directoryMissing;
+  private volatile FileSetMemberState state;
+  private volatile boolean stopRequested;
+  private volatile boolean terminated;
+  private volatile @Nullable Runnable replacement;
+  private volatile List<Path> conflictDirectories = List.of();
+
+  /** Creates the worker. It neither runs nor accesses the disk before {@link #start}. */
+  FileSetWorker(
+      LocalTree tree,
+      FileSetStateFile memory,
+      FileSetContext shared,
+      FileSelectionGuard agreement) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.shared = shared;
+    RecentVersionProposals proposals = new RecentVersionProposals(shared.self());
+    OwnVersionTracker ownVersions = new OwnVersionTracker(tree, memory, shared);
+    this.steps =
+        new FileSetVersionInstaller(
+            tree, memory, shared, proposals, ownVersions, this::updateState);
+    this.publishing =
+        new FileSetPublisher(
+            tree, shared, proposals, ownVersions, agreement::publishBlockedReason, this::execute);
+    this.edits = new LocalEditPublisher(tree, shared, publishing);
+    this.copies = new ConflictCopyTracker(tree, shared);
+    this.setup = FileSetSettingsDigest.of(tree.set());
+    this.state = initialState();
+    this.thread = Threads.newDaemon("files-" + name, this::run);
+    this.memory = memory;
+    this.agreement = agreement;
+  }
+
+  void start() {
+    tree.onChange(
+        () -> {
+          changed = true;
+          wake();
+        });
+    thread.start();
+  }
+
+  String name() {
+    return name;
+  }
+
+  /** Returns the local directory. Only the file set's thread may call its blocking methods. */
+  LocalTree tree() {
+    return tree;
+  }
+
+  /**
+   * Installs the last known version (see {@link FileSetVersionInstaller#restoreLastKnown}), and
+   * updates the reported state before returning. Must be called on the file set's thread.
+   */
+  FileSetVersion restoreLastKnown() throws IOException, RefusedException {
+    FileSetVersion written = steps.restoreLastKnown();
+    scan(ScanDepth.CHANGED_FILES);
+    compareWithLiveVersion();
+    if (matchesLiveVersion && digest != null) {
+      edits.publishOrWarn(matchesLiveVersion, digest);
+    }
+    copies.update();
+    updateState();
+    return written;
+  }
+
+  /**
+   * Dismisses this member's conflict copies, and returns their number. May be called from any
+   * thread.
+   */
+  CompletableFuture<Integer> dismiss() {
+    CompletableFuture<Integer> done = new CompletableFuture<>();
+    Runnable task =
+        () -> {
+          try {
+            int count = copies.dismiss();
+            updateState();
+            done.complete(count);
+          } catch (IOException | RuntimeException e) {
+            done.completeExceptionally(e);
+          }
+        };
+    if (!trySubmit(task)) {
+      done.completeExceptionally(
+          new IOException("too many requests are pending for this file set. Try again later"));
+    }
+    return done;
+  }
+
+  /** Returns the publisher of new versions. Only the file set's thread may use it. */
+  FileSetPublisher publishing() {
+    return publishing;
+  }
+
+  /** Returns why the last scan of the directory failed, or an empty string if it succeeded. */
+  String scanError() {
+    return unreadable;
+  }
+
+  /** Returns whether the last scan failed because the file set's directory is missing. */
+  boolean isDirectoryMissing() {
+    return directoryMissing;
+  }
+
+  /** Returns the directories with conflict copies of this host's unpublished edits. */
+  List<Path> conflictDirectories() {
+    return conflictDirectories;
+  }
+
+  LocalEditPublisher edits() {
+    return edits;
+  }
+
+  /** Returns the state that is reported to other members. Never blocks. */
+  FileSetMemberState state() {
+    return state;
+  }
+
+  /** Queues a task for the file set's thread. Never blocks. */
+  void execute(Runnable task) {
+    tasks.add(task);
+  }
+
+  /**
+   * Schedules a pass of the set's loop. Calls are coalesced, because a burst of file events or
+   * replayed log entries would otherwise fill the queue that {@link #trySubmit} limits.
+   */
+  void wake() {
+    if (!wakePending.getAndSet(true)) {
+      execute(() -> wakePending.set(false));
+    }
+  }
+
+  /**
+   * Queues an operator's task. Returns false if the queue is full or the file set's thread has
+   * exited.
+   */
+  boolean trySubmit(Runnable task) {
+    return !terminated && tasks.size() < MAX_QUEUED_TASKS && tasks.add(task);
+  }
+
+  /**
+   * Requests a reload of the service for a version that is installed but not yet proven. Never
+   * blocks.
+   */
+  void reload(long version) {
+    if (steps.grantReloadTurn(version)) {
+      wake();
+    }
+  }
+
+  /**
+   * Stops this worker once it has no pending work, closes the directory, and then runs {@code
+   * next}.
+   */
+  void stopWhenIdle(Runnable next) {
+    replacement = next;
+  }
+
+  /**
+   * Restores state at startup. Pins the installed version, which the cluster may no longer retain,
+   * and loads the existing conflict copies.
+   */
+  private void recover() {
+    Hash held = memory.manifestHashOf(tree.liveVersion());
+    if (held != null) {
+      shared.contents().pin(name, "held", held);
+    }
+    copies.load();
+    state = initialState();
+  }
+
+  private void run() {
+    try {
+      runLoop();
+    } finally {
+      terminated = true;
+      tree.close();
+    }
+    Runnable next = replacement;
+    if (next != null && !stopRequested) {
+      next.run();
+    }
+  }
+
+  private boolean isReplaced() {
+    return replacement != null && publishing.isIdle() && tasks.isEmpty();
+  }
+
+  private void runLoop() {
+    long pauseMs = 0;
+    execute(this::recover);
+    while (!stopRequested && !isReplaced()) {
+      try {
+        Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
+        if (task != null) {
+          task.run();
+        }
+        recordEditHistory();
+        steps.advance();
+        copies.update();
+        conflictDirectories = tree.conflictDirectories();
+        if (scannedVersion != tree.liveVersion() || tree.isScanDue()) {
+          scan(ScanDepth.CHANGED_FILES);
+        }
+        if (!compared) {
+          compareWithLiveVersion();
+        }
+        if (digest != null
+            && compared
+            && scannedVersion == tree.liveVersion()
+            && tree.isSettled()) {
+          edits.publishOrWarn(matchesLiveVersion, digest);
+        }
+        publishing.completeRequests();
+        updateState();
+        agreement.recordMatchingMembers();
+        Duration maxPause =
+            compared ? shared.tuning().pollInterval() : shared.tuning().retryDelay();
+        pauseMs = Math.min(tree.millisUntilScanDue(), maxPause.toMillis());
+        if (changed) {
+          pauseMs =
+              Math.min(
+                  pauseMs, TimeUnit.NANOSECONDS.toMillis(observeNanos - System.nanoTime()) + 1);
+        }
+      } catch (InterruptedException e) {
+        stopRequested = true;
+      } catch (UncheckedIOException e) {
+        unreadable = "the files cannot be read: " + FileSetContext.errorMessage(e);
+        log.warn("File set {}: {}", name, unreadable);
+        state = initialState();
+        pauseMs = shared.tuning().refusedRetryDelay().toMillis();
+      } catch (RuntimeException e) {
+        log.error("File set {}: unexpected error. The operation will be retried.", name, e);
+        pauseMs = shared.tuning().refusedRetryDelay().toMillis();
+      }
+    }
+  }
+
+  /**
+   * Records the intermediate contents of files that are being edited, because another member may
+   * publish a state that is only transient on this host.
+   */
+  private void recordEditHistory() {
+    long began = System.nanoTime();
+    if (!changed || began - observeNanos < 0) {
+      return;
+    }
+    changed = false;
+    try {
+      tree.recordEditHistory();
+    } catch (IOException | RefusedException e) {
+      log.debug(
+          "File set {}: cannot read the files while they are changing. If the error persists, the"
+              + " next scan reports it.",
+          name,
+          e);
+    }
+    observeNanos = began + OBSERVE_INTERVAL_FACTOR * (System.nanoTime() - began);
+  }
+
+  /** Scans the directory. A scan of all files also stores its result for other members to read. */
+  void scan(ScanDepth depth) {
+    long now = System.currentTimeMillis();
+    long began = System.nanoTime();
+    scannedVersion =
+        tree
+            .liveVersion(); // Record the version before scanning, so that a failed scan is retried
+                            // only
+    // when the tree's
+    // schedule says so.
+    digest = null;
+    matchesLiveVersion = false;
+    compared = false;
+    setup = setup.withDirectoryId(tree.set().path());
+    try {
+      Manifest seen = tree.scan(depth);
+      shared.counters().add("scans", 1);
+      shared.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
+      if (depth == ScanDepth.ALL_FILES) {
+        steps.repairStoredContents();
+        lastFullScanManifest = shared.contents().storeAndPin(name, "read", () -> seen);
+        readMs = now;
+      }
+      digest = ManifestCodec.digest(seen);
+      unreadable = "";
+      directoryMissing = false;
+    } catch (IOException | RefusedException e) {
+      directoryMissing =
+          e instanceof RefusedException refusal
+              && refusal.reason() == RefusedException.Reason.SHRUNK;
+      unreadable =
+          (e instanceof IOException || directoryMissing
+                  ? "the files cannot be read: "
+                  : "edits cannot be published: ")
+              + FileSetContext.errorMessage(e);
+      if (depth
+          == ScanDepth
+              .ALL_FILES) { // Mark the full scan as finished, so that a waiting caller receives the
+        // error.
+        lastFullScanManifest = null;
+        readMs = now;
+      }
+      log.warn("File set {}: {}", name, unreadable);
+    }
+  }
+
+  /**
+   * Determines whether the directory matches its installed version. After a restart, that version's
+   * manifest may become available only later, from the log or from other members.
+   */
+  private void compareWithLiveVersion() {
+    Hash manifestHash = scannedVersion == 0 ? null : steps.manifestOf(scannedVersion);
+    compared = scannedVersion == 0;
+    if (digest != null && manifestHash != null) {
+      try {
+        matchesLiveVersion =
+            shared.fetch().fetchManifest(name, manifestHash, "").digest().equals(digest);
+        compared = true;
+      } catch (IOException e) {
+        log.debug(
+            "File set {}: cannot fetch the file list of version {} from any member.",
+            name,
+            scannedVersion,
+            e);
+      }
+    }
+  }
+
+  /** Returns the state to report while the directory's contents are unknown. */
+  private FileSetMemberState initialState() {
+    return new FileSetMemberState(
+        0,
+        /* matchesVersion= */ false,
+        null,
+        null,
+        0,
+        FileSetStepProgress.NONE,
+        steps.reloadProgress(),
+        setup,
+        FileSetLogEntry.truncate(unreadable),
+        copies.report(),
+        "");
+  }
+
+  private void updateState() {
+    state = buildState();
+  }
+
+  private FileSetMemberState buildState() {
+    String text = steps.lagReason().isEmpty() ? unreadable : steps.lagReason();
+    List<WithheldPath> withheld = tree.withheldPaths();
+    if (text.isEmpty() && edits.problem().isEmpty() && !withheld.isEmpty()) {
+      text = FileSetMemberState.WITHHELD_PREFIX + WithheldPath.describe(withheld);
+    }
+    return new FileSetMemberState(
+        tree.liveVersion(),
+        matchesLiveVersion && withheld.isEmpty(),
+        digest,
+        lastFullScanManifest,
+        readMs,
+        steps.prepareProgress(),
+        steps.reloadProgress(),
+        setup,
+        FileSetLogEntry.truncate(text.isEmpty() ? edits.problem() : text),
+        copies.report(),
+        FileSetLogEntry.truncate(WithheldPath.describe(withheld)));
+  }
+
+  /**
+   * Asks the file set's thread to exit. The installation of a version that is in progress is
+   * completed first.
+   */
+  void requestStop() {
+    stopRequested = true;
+    steps.interrupt(thread);
+  }
+
+  /** Asks the file set's thread to exit, and waits up to 10 seconds for it. */
+  @Override
+  public void close() {
+    requestStop();
+    try {
+      thread.join(SHUTDOWN_TIMEOUT_MS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,107 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Handles this host's unpublished edits to a file set. They are published if the set has automatic
+ * publishing, and reported as a warning otherwise. Runs on the file set's thread, except for {@link
+ * #problem} and {@link #reason}.
+ */
+final class LocalEditPublisher {
+  /**
+   * The refusal reasons that may go away without any change to the files, so that publishing is
+   * retried.
+   */
+  private static final Set<Reason> TRANSIENT_REASONS =
+      Set.of(Reason.CONFLICT, Reason.BUSY, Reason.BOUND);
+
+  private final LocalTree tree;
+  private final FileSetContext shared;
+  private final FileSetPublisher publishing;
+  private boolean publishInProgress;
+  private long retryAtNanos = System.nanoTime();
+  private @Nullable Hash refusedDigest;
+  private volatile @Nullable Reason reason;
+  private volatile String problem = "";
+
+  LocalEditPublisher(LocalTree tree, FileSetContext shared, FileSetPublisher publishing) {
+    this.tree = tree;
+    this.shared = shared;
+    this.publishing = publishing;
+  }
+
+  /**
+   * Returns a description of the unpublished edits and why they are unpublished, or an empty string
+   * if there are none.
+   */
+  String problem() {
+    return problem;
+  }
+
+  /** Returns why this host refused to publish its edits, or null if it did not refuse. */
+  @Nullable Reason refusalReason() {
+    return reason;
+  }
+
+  /**
+   * Publishes the local edits if that is due, or updates the warning about them.
+   *
+   * @param matchesLiveVersion whether the directory matches the installed version
+   * @param digest the directory's current digest
+   */
+  void publishOrWarn(boolean matchesLiveVersion, Hash digest) {
+    FileSetVersionHistory now = shared.table().historyOf(tree.set().name());
+    if (matchesLiveVersion || now.current() == null || tree.liveVersion() != now.currentNumber()) {
+      problem = "";
+      reason = null;
+      refusedDigest = null;
+    } else if (!tree.set().auto()) {
+      problem = FileSetMemberState.UNPUBLISHED_PREFIX;
+    } else if (!publishInProgress
+        && now.inProgress() == null
+        && !digest.equals(refusedDigest)
+        && System.nanoTime() - retryAtNanos >= 0) {
+      publishInProgress = true;
+      // Forget the previous refusal. This attempt replaces its warning, so it could otherwise block
+      // a later edit without any warning.
+      refusedDigest = null;
+      CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
+      var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));
+      publishing.publishScanned(done);
+    }
+  }
+
+  /**
+   * Records the outcome of publishing. Refused files are not retried until they change, but
+   * transient failures such as a missing quorum are retried.
+   */
+  private void onPublishFinished(
+      Hash digest, @Nullable FileSetVersion version, @Nullable Throwable error) {
+    publishInProgress = false;
+    reason = null;
+    if (version != null && version.state() == State.PROVEN) {
+      problem = "";
+      return;
+    }
+    retryAtNanos = System.nanoTime() + shared.tuning().retryDelay().toNanos();
+    if (error instanceof RefusedException refusal) {
+      reason = refusal.reason();
+    }
+    if (version != null || reason != null && !TRANSIENT_REASONS.contains(reason)) {
+      refusedDigest = digest;
+    }
+    if (reason == Reason.BOUND) {
+      retryAtNanos = System.nanoTime() + shared.tuning().refusedRetryDelay().toNanos();
+    }
+    String why = version == null ? FileSetContext.errorMessage(error) : version.why();
+    problem = FileSetMemberState.UNPUBLISHED_PREFIX + ": " + why;
+  }
+}

@@ -1,0 +1,163 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.ClusterLink;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The file sets that this host holds, together with their shared connection to the cluster.
+ * Thread-safe.
+ */
+final class LocalFileSets implements AutoCloseable {
+  /**
+   * The capacity of the disk queue. It exceeds the number of members, each of which has at most one
+   * read request in flight.
+   */
+  private static final int MAX_QUEUED_READS = 64;
+
+  private final FileSetContext shared;
+  private final Function<FileSet, LocalTree> treeFactory;
+  private final Path directory;
+  private final SortedMap<String, FileSetWorker> sets = new ConcurrentSkipListMap<>();
+  private final Map<String, FileSet> configured = new ConcurrentHashMap<>();
+  private final ThreadPoolExecutor disk =
+      new ThreadPoolExecutor(
+          1,
+          1,
+          0,
+          TimeUnit.SECONDS,
+          new ArrayBlockingQueue<>(MAX_QUEUED_READS),
+          Threads.daemonFactory("files-disk"));
+  private final FileSetRequestHandler requestHandler;
+  private final FileSetPeerStates peers;
+
+  LocalFileSets(
+      Function<FileSet, LocalTree> treeFactory,
+      Path directory,
+      FileSetVersionTable table,
+      FileSetContentStore contents,
+      ClusterLink link,
+      FileSetTimings tuning) {
+    this.treeFactory = treeFactory;
+    this.directory = directory;
+    FileSetCounters counters = new FileSetCounters();
+    String self =
+        link.members().stream()
+            .filter(ClusterLink.Member::self)
+            .map(ClusterLink.Member::name)
+            .findFirst()
+            .orElseThrow();
+    FileSetBlobFetcher fetch = new FileSetBlobFetcher(link, contents, counters);
+    shared = new FileSetContext(link, self, table, contents, fetch, counters, tuning);
+    requestHandler = new FileSetRequestHandler(sets, shared, disk);
+    peers = new FileSetPeerStates(link, requestHandler::localStates, tuning);
+  }
+
+  /** Adds a file set. Must be called before {@link #start}. */
+  void add(FileSet set) {
+    if (sets.containsKey(set.name())) {
+      throw new IllegalArgumentException("two file sets have the name " + set.name());
+    }
+    sets.put(set.name(), open(set));
+  }
+
+  private FileSetWorker open(FileSet set) {
+    FileSetStateFile memory = new FileSetStateFile(directory.resolve(set.name() + ".set"));
+    return new FileSetWorker(
+        treeFactory.apply(set),
+        memory,
+        shared,
+        new FileSelectionGuard(set, shared.link(), peers, memory));
+  }
+
+  /**
+   * Restarts a file set with new settings, once the operations that this host started have
+   * finished.
+   */
+  void reconfigure(FileSet next) {
+    configured.put(next.name(), next);
+    FileSetWorker before = sets.get(next.name());
+    if (before != null) {
+      before.stopWhenIdle(() -> restartWithLatestConfig(next.name()));
+    }
+  }
+
+  private void restartWithLatestConfig(String name) {
+    FileSet now = Objects.requireNonNull(configured.get(name));
+    FileSetWorker after = open(now);
+    sets.put(name, after);
+    after.start();
+    FileSet next = Objects.requireNonNull(configured.get(name));
+    if (!next.equals(now)) {
+      reconfigure(
+          next); // Newer settings arrived during the restart and went to the old instance, so
+      // restart again.
+    }
+  }
+
+  /**
+   * Starts the threads of all file sets. {@code onMemberState} is called whenever another member
+   * reports its file set states.
+   */
+  void start(Runnable onMemberState) {
+    peers.setUpdateListener(onMemberState);
+    sets.values().forEach(FileSetWorker::start);
+  }
+
+  FileSetContext shared() {
+    return shared;
+  }
+
+  /** Returns this host's file sets by name. */
+  SortedMap<String, FileSetWorker> all() {
+    return Collections.unmodifiableSortedMap(sets);
+  }
+
+  /** Returns the file set with the given name, or null if this host does not hold it. */
+  @Nullable FileSetWorker find(String name) {
+    return sets.get(name);
+  }
+
+  FileSetRequestHandler requestHandler() {
+    return requestHandler;
+  }
+
+  FileSetPeerStates peers() {
+    return peers;
+  }
+
+  /**
+   * Returns the executor for reading and deleting blobs. It rejects tasks when its queue is full.
+   */
+  ThreadPoolExecutor diskExecutor() {
+    return disk;
+  }
+
+  /** Wakes a file set's thread after a version was added or changed state. Never blocks. */
+  void onVersionsChanged(String name) {
+    FileSetWorker set = sets.get(name);
+    if (set != null) {
+      set.wake();
+    }
+  }
+
+  @Override
+  public void close() {
+    disk.shutdownNow();
+    sets.values().forEach(FileSetWorker::requestStop);
+    sets.values().forEach(FileSetWorker::close);
+  }
+}

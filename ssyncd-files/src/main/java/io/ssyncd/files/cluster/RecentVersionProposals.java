@@ -1,0 +1,91 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.Hash;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Remembers the versions that this member has recently proposed. A version proposed from the live
+ * directory is already installed, and edits made since the proposal are newer than that version.
+ * This does not hold for an identical version from another member or a later proposal, because the
+ * directory may have been reverted meanwhile. Not thread-safe.
+ */
+final class RecentVersionProposals {
+  private final String self;
+
+  private final Map<Proposal, ProposalSource> isFromLiveDirectory = new HashMap<>();
+
+  /**
+   * Proposals whose edits have since been undone locally. Raft may still commit them once a quorum
+   * is available.
+   */
+  private final Set<Proposal> withdrawn = new HashSet<>();
+
+  private record Proposal(long after, Hash manifest) {}
+
+  RecentVersionProposals(String self) {
+    this.self = self;
+  }
+
+  /**
+   * Records a proposal, replacing an equal one. It forgets proposals that were based on another
+   * version, because they can no longer be committed.
+   *
+   * @param after the number of the newest version at the time of the proposal
+   */
+  void add(long after, Hash manifest, ProposalSource source) {
+    isFromLiveDirectory.keySet().removeIf(each -> each.after() != after);
+    isFromLiveDirectory.put(new Proposal(after, manifest), source);
+    withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
+  }
+
+  /** Marks all earlier proposals of the live directory as cancelled. */
+  void withdrawLiveProposals() {
+    isFromLiveDirectory.entrySet().stream()
+        .filter(each -> each.getValue() == ProposalSource.LIVE_DIRECTORY)
+        .forEach(each -> withdrawn.add(each.getKey()));
+  }
+
+  /** Returns whether a version resulted from a cancelled proposal. */
+  boolean isWithdrawn(FileSetVersionHistory versions, FileSetVersion version) {
+    return withdrawn.stream().anyMatch(each -> resultedFrom(versions, version, each));
+  }
+
+  /** Returns whether this member proposed the version from its live directory. */
+  boolean isMadeFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
+    return resultedFrom(versions, version, ProposalSource.LIVE_DIRECTORY);
+  }
+
+  /**
+   * Returns whether this member proposed the version from another directory, or by restoring an
+   * older version.
+   */
+  boolean isImported(FileSetVersionHistory versions, FileSetVersion version) {
+    return resultedFrom(versions, version, ProposalSource.IMPORTED);
+  }
+
+  private boolean resultedFrom(
+      FileSetVersionHistory versions, FileSetVersion version, ProposalSource source) {
+    return isFromLiveDirectory.entrySet().stream()
+        .anyMatch(
+            each -> each.getValue() == source && resultedFrom(versions, version, each.getKey()));
+  }
+
+  private boolean resultedFrom(
+      FileSetVersionHistory versions, FileSetVersion version, Proposal proposal) {
+    return version.author().equals(self)
+        && proposal.manifest().equals(version.manifest())
+        && version.equals(versions.firstAfter(proposal.after()));
+  }
+
+  /**
+   * Forgets the proposals after a version switch. Earlier edits are by then either in a version or
+   * in conflict copies.
+   */
+  void clear() {
+    isFromLiveDirectory.clear();
+  }
+}

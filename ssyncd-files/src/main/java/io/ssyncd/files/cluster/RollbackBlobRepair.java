@@ -1,0 +1,83 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.RefusedException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Rebuilds deleted or damaged stored contents of the installed version from the live directory. If
+ * those contents were lost on all members, the next version could not be rolled back. Failures are
+ * only logged. Runs on the file set's thread.
+ */
+final class RollbackBlobRepair {
+  private static final Logger log = LoggerFactory.getLogger(RollbackBlobRepair.class);
+
+  private final LocalTree tree;
+  private final FileSetContentStore contents;
+  private final Duration retryDelay;
+  private long retryAtNanos = System.nanoTime();
+
+  /**
+   * Creates the repair task.
+   *
+   * @param retryDelay the delay before a failed repair is retried
+   */
+  RollbackBlobRepair(LocalTree tree, FileSetContentStore contents, Duration retryDelay) {
+    this.tree = tree;
+    this.contents = contents;
+    this.retryDelay = retryDelay;
+  }
+
+  /**
+   * Repairs the stored version if its manifest is missing, because publishing needs the manifest.
+   * The check is cheap.
+   */
+  void repairIfManifestMissing(@Nullable Hash live) {
+    if (live != null && System.nanoTime() - retryAtNanos >= 0 && !contents.blobs().has(live)) {
+      verifyAndRepair(live, hash -> false);
+    }
+  }
+
+  /**
+   * Checks that the manifest and all file contents of the installed version are stored, and
+   * rebuilds missing ones.
+   *
+   * @param needsVerification selects the contents whose hashes are also verified, such as those
+   *     about to leave the live directory
+   */
+  void verifyAndRepair(@Nullable Hash live, Predicate<Hash> needsVerification) {
+    if (live == null) {
+      return;
+    }
+    String name = tree.set().name();
+    try {
+      contents.blobs().markForVerification(List.of(live));
+      if (contents.blobs().has(live)) {
+        contents
+            .blobs()
+            .markForVerification(
+                contents.load(live).contents().stream().filter(needsVerification).toList());
+      }
+      if (!contents.isComplete(live)) {
+        log.debug(
+            "File set {}: rebuilding the rollback copy of the installed version from the files in"
+                + " the directory.",
+            name);
+        Hash unused = contents.storeAndPin(name, "held", tree::storeLiveVersion);
+      }
+    } catch (IOException | RefusedException e) {
+      retryAtNanos = System.nanoTime() + retryDelay.toNanos();
+      log.warn(
+          "File set {}: cannot store a copy of the installed version, so a rollback may fail: {}",
+          name,
+          FileSetContext.errorMessage(e));
+    }
+  }
+}

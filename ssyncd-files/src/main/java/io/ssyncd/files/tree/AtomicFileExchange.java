@@ -1,0 +1,75 @@
+package io.ssyncd.files.tree;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import jnr.constants.platform.Errno;
+import jnr.ffi.LastError;
+import jnr.ffi.LibraryLoader;
+import jnr.ffi.Runtime;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Replaces a file without destroying it, so that the caller can inspect what it replaced. */
+final class AtomicFileExchange {
+  private static final Logger log = LoggerFactory.getLogger(AtomicFileExchange.class);
+
+  private static final int AT_FDCWD = -100;
+  private static final int RENAME_NOREPLACE = 1;
+  private static final int RENAME_EXCHANGE = 2;
+
+  /**
+   * Limits the retries if another program keeps creating and deleting the target between the two
+   * rename calls.
+   */
+  private static final int MAX_ATTEMPTS = 10;
+
+  /** The libc binding. It is public because jnr-ffi generates an implementation. */
+  public interface LibC {
+    /** Calls renameat2(2). Both paths must end with a zero byte. */
+    int renameat2(int fromDirectory, byte[] from, int toDirectory, byte[] to, int flags);
+  }
+
+  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
+
+  private AtomicFileExchange() {}
+
+  /**
+   * Renames {@code source} to {@code target} atomically. If the target existed, it is at {@code
+   * source} afterwards.
+   *
+   * @return false if nothing changed, because the file system or libc lacks the operation
+   */
+  static boolean exchange(Path source, Path target) throws IOException {
+    for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      int error = rename(source, target, RENAME_EXCHANGE);
+      if (error == Errno.ENOENT.intValue()) {
+        error = rename(source, target, RENAME_NOREPLACE);
+      }
+      if (error == 0) {
+        return true;
+      }
+      if (error != Errno.EEXIST.intValue()) {
+        // The caller falls back to a plain rename, which reports the error if it persists.
+        log.debug("Cannot replace {} with an atomic exchange: {}", target, Errno.valueOf(error));
+        return false;
+      }
+    }
+    throw new IOException(
+        target.getFileName()
+            + " cannot be replaced, because another program keeps creating and deleting it");
+  }
+
+  private static int rename(Path from, Path to, int flags) {
+    try {
+      return LIBC.renameat2(AT_FDCWD, toCString(from), AT_FDCWD, toCString(to), flags) == 0
+          ? 0
+          : LastError.getLastError(Runtime.getRuntime(LIBC));
+    } catch (UnsatisfiedLinkError e) {
+      return Errno.ENOSYS.intValue();
+    }
+  }
+
+  private static byte[] toCString(Path path) {
+    return (path.toString() + '\0').getBytes(FileNameEncoding.CHARSET);
+  }
+}

@@ -1,0 +1,244 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Maps content hashes to the files of a blob directory. Each file is either a {@link BlobPack} or a
+ * single blob named after its hash. A power failure may damage files, so blobs written by an
+ * earlier process are verified before their first use, and damaged blobs count as missing.
+ * Thread-safe.
+ */
+final class BlobFileIndex {
+  private static final Logger log = LoggerFactory.getLogger(BlobFileIndex.class);
+
+  private static final String TEMP_SUFFIX = ".new";
+  private static final Pattern HASH = Pattern.compile("[0-9a-f]{64}");
+
+  private final Path directory;
+  private final Map<Hash, BlobLocation> locations = new HashMap<>();
+  private final Set<Hash> unverified = new HashSet<>();
+  private final Set<Path> indexedFiles = new HashSet<>();
+  private boolean listed;
+  private long tempFileCounter;
+
+  /** Writes the content of a new blob file. */
+  @FunctionalInterface
+  interface BlobWriter {
+    void writeTo(FileChannel file) throws IOException;
+  }
+
+  BlobFileIndex(Path directory) {
+    this.directory = directory;
+  }
+
+  /**
+   * Returns the location of a blob, or null if it is unknown or damaged. The file may have been
+   * deleted since it was indexed.
+   */
+  synchronized @Nullable BlobLocation find(Hash hash) throws IOException {
+    loadIndexOnce();
+    BlobLocation place = locations.get(hash);
+    if (place != null && unverified.contains(hash) && !place.matchesHash(hash)) {
+      log.warn(
+          "The stored file content {} in {} is damaged. It will be fetched again when it is"
+              + " needed.",
+          hash,
+          place.file());
+      locations.remove(hash);
+      place = null;
+    }
+    unverified.remove(hash);
+    return place;
+  }
+
+  /** Opens a blob at a byte offset. The stream stays valid if compaction moves the blob. */
+  synchronized InputStream open(Hash hash, long offset) throws IOException {
+    BlobLocation place = find(hash);
+    if (place == null) {
+      throw new NoSuchFileException(
+          directory.toString(), null, "no stored file content has the hash " + hash);
+    }
+    return place.open(offset);
+  }
+
+  /** Forces the hashes of the given blobs to be verified before their next use. */
+  synchronized void markUnverified(Collection<Hash> hashes) {
+    hashes.stream().filter(locations::containsKey).forEach(unverified::add);
+  }
+
+  synchronized void markAllUnverified() {
+    unverified.addAll(locations.keySet());
+  }
+
+  private void loadIndexOnce() throws IOException {
+    if (!listed) {
+      listFiles().forEach(this::indexFile);
+      listed = true;
+    }
+  }
+
+  /** Adds a file's blobs to the index. An unreadable file is logged and skipped. */
+  private void indexFile(Path file) {
+    try {
+      for (Map.Entry<Hash, BlobLocation> each : readLocations(file).entrySet()) {
+        BlobLocation other =
+            locations.get(
+                each.getKey()); // Keep the known location if it is intact, because this file may
+        // hold a damaged duplicate.
+        if (other == null || !other.matchesHash(each.getKey())) {
+          locations.put(each.getKey(), each.getValue());
+          unverified.add(each.getKey());
+        }
+      }
+      indexedFiles.add(file);
+    } catch (IOException e) {
+      log.warn("Cannot read the stored file contents in {}: {}", file, e.toString());
+    }
+  }
+
+  private List<Path> listFiles() throws IOException {
+    List<Path> files = new ArrayList<>();
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(directory)) {
+      all.forEach(files::add);
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+    files.removeIf(file -> file.toString().endsWith(TEMP_SUFFIX));
+    return files;
+  }
+
+  private static Map<Hash, BlobLocation> readLocations(Path file) throws IOException {
+    String name = file.getFileName().toString();
+    if (HASH.matcher(name).matches()) {
+      Hash hash = Hash.read(ByteBuffer.wrap(HexFormat.of().parseHex(name)));
+      return Map.of(hash, new BlobLocation(file, 0, Files.size(file)));
+    }
+    return name.endsWith(BlobPack.SUFFIX) ? BlobPack.readIndex(file) : Map.of();
+  }
+
+  /**
+   * Writes a new file with mode 0600. The file appears under its name only if it was written
+   * completely.
+   */
+  void add(String name, BlobWriter writer) throws IOException {
+    Path next = nextTempFile();
+    try {
+      try (FileChannel to = OwnFiles.create(next)) {
+        writer.writeTo(to);
+      }
+      commitTempFile(next, directory.resolve(name));
+    } catch (IOException | RuntimeException e) {
+      Files.deleteIfExists(next);
+      throw e;
+    }
+  }
+
+  private synchronized Path nextTempFile() throws IOException {
+    OwnFiles.makeDirectory(directory);
+    deleteStaleTempFiles();
+    return directory.resolve(++tempFileCounter + TEMP_SUFFIX);
+  }
+
+  /**
+   * Deletes the temporary files of an earlier process. This waits until the first change, because
+   * the directory may until then belong to another running daemon.
+   */
+  private void deleteStaleTempFiles() throws IOException {
+    if (tempFileCounter == 0 && Files.isDirectory(directory)) {
+      try (DirectoryStream<Path> left = Files.newDirectoryStream(directory, "*" + TEMP_SUFFIX)) {
+        for (Path each : left) {
+          Files.delete(each);
+        }
+      }
+    }
+  }
+
+  private synchronized void commitTempFile(Path written, Path file) throws IOException {
+    loadIndexOnce();
+    Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+    Map<Hash, BlobLocation> locationsInFile = readLocations(file);
+    indexedFiles.add(file);
+    locations.putAll(locationsInFile);
+    unverified.removeAll(locationsInFile.keySet());
+  }
+
+  /**
+   * Removes all blobs except the given ones from the index, and returns the files to pass to {@link
+   * #compact}. Newly discovered files are indexed but left until the next call, because the caller
+   * could not know their manifests.
+   */
+  synchronized List<Path> retain(Collection<Hash> referenced) throws IOException {
+    deleteStaleTempFiles();
+    loadIndexOnce();
+    locations.keySet().retainAll(new HashSet<>(referenced));
+    unverified.retainAll(locations.keySet());
+    List<Path> there = listFiles();
+    indexedFiles.retainAll(new HashSet<>(there));
+    List<Path> toSweep = List.copyOf(indexedFiles);
+    there.stream().filter(file -> !indexedFiles.contains(file)).forEach(this::indexFile);
+    return toSweep;
+  }
+
+  /**
+   * Rewrites or deletes a file so that no unreferenced blob stays on disk, because a blob may be a
+   * private key.
+   */
+  synchronized void compact(Path file) throws IOException {
+    Map<Hash, BlobLocation> all = readLocations(file);
+    List<Hash> used =
+        all.keySet().stream()
+            .filter(hash -> Objects.equals(all.get(hash), locations.get(hash)))
+            .toList();
+    if (!used.isEmpty() && used.size() == all.size()) {
+      return;
+    }
+    BlobPack rest = new BlobPack();
+    for (Hash hash : used) {
+      if (find(hash) != null) {
+        try (InputStream from = open(hash, 0)) {
+          rest.add(hash, from.readAllBytes());
+        }
+      }
+    }
+    if (!rest.isEmpty()) {
+      addDurably(rest);
+    }
+    Files.deleteIfExists(file);
+    indexedFiles.remove(file);
+  }
+
+  private void addDurably(BlobPack pack) throws IOException {
+    add(
+        pack.fileName(),
+        to -> {
+          pack.write(to);
+          to.force(true);
+        });
+    try (FileChannel names = FileChannel.open(directory)) {
+      names.force(true);
+    }
+  }
+}

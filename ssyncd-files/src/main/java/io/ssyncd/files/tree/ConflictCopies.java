@@ -1,0 +1,320 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
+import java.io.IOException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Saves local edits as conflict copies below {@code PATH/.ssyncd/aside/VERSION}. All unpublished
+ * content that leaves the live directory passes through this class. A copy is reported until its
+ * content is in a version or an operator dismisses it. Not thread-safe.
+ */
+final class ConflictCopies {
+  /** With this many undismissed conflict copies, a member rejects changes that could add more. */
+  static final int MAX_COPIES = 2 * TreeRules.MAX_FILES;
+
+  /**
+   * When the undismissed conflict copies reach this total size, a member rejects changes that could
+   * add more.
+   */
+  static final long MAX_BYTES = 10 * TreeRules.MAX_TOTAL_BYTES;
+
+  private static final int MAX_NAME_BYTES = 255;
+
+  private static final Logger log = LoggerFactory.getLogger(ConflictCopies.class);
+
+  private final Path root;
+  private final Path copiesDirectory;
+  private final DiskWriteObserver steps;
+  private final ConflictCopyIndex records;
+
+  ConflictCopies(Path root, DiskWriteObserver steps) {
+    Path own = root.resolve(TreeRules.METADATA_DIRECTORY);
+    this.root = root;
+    this.copiesDirectory = own.resolve("aside");
+    this.steps = steps;
+    this.records = new ConflictCopyIndex(own, steps);
+  }
+
+  /**
+   * Preserves a file by a hard link, so that the live path stays readable and late writes reach the
+   * copy. The caller must call {@link #sync} before it replaces or deletes the live file.
+   */
+  void preserveByLink(Path file, String path, Cause cause, long base, long version)
+      throws IOException {
+    Path to = chooseCopyPath(file, path, version);
+    if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
+      steps.beforeWrite("keep " + path);
+      Path unused = Files.createLink(to, file);
+    }
+    records.add(new DisplacedEdit(path, root.relativize(to).toString(), cause, base, version));
+  }
+
+  /**
+   * Moves a file or a complete directory out of the live directory, and records it as a conflict
+   * copy.
+   */
+  void preserveByMove(Path file, String path, Cause cause, long base, long version)
+      throws IOException {
+    Path to = chooseCopyPath(file, path, version);
+    records.add(new DisplacedEdit(path, root.relativize(to).toString(), cause, base, version));
+    sync();
+    steps.beforeWrite("move away " + path);
+    Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /**
+   * Records overwritten changes that have no content to save, such as deletions and mode changes
+   * (see {@link UndoneChanges#find}). The caller must call {@link #sync} afterwards.
+   */
+  void reportUndone(Map<String, String> states, Cause cause, long base, long version)
+      throws IOException {
+    for (Map.Entry<String, String> each : states.entrySet()) {
+      records.add(new DisplacedEdit(each.getKey(), "", cause, base, version, each.getValue()));
+    }
+  }
+
+  /** Returns the {@link UndoneChanges#state} of a path on disk. */
+  static String stateOf(Path file) throws IOException {
+    if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      return UndoneChanges.DELETED;
+    }
+    PosixFileAttributes attributes =
+        Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+    return UndoneChanges.state(
+        attributes.isSymbolicLink(),
+        FileStat.of(file).permissions(),
+        attributes.owner().getName(),
+        attributes.group().getName());
+  }
+
+  /**
+   * Returns the paths in {@code version} whose content is already saved in an undismissed conflict
+   * copy.
+   */
+  Set<String> preservedPaths(Map<String, TreeEntry> version) throws IOException {
+    Set<String> paths = new HashSet<>();
+    for (DisplacedEdit each : records.all()) {
+      TreeEntry entry = version.get(each.path());
+      Path copy = root.resolve(each.copy());
+      if (entry != null && isCopy(copy) && hasContent(copy, entry)) {
+        paths.add(each.path());
+      }
+    }
+    return paths;
+  }
+
+  /** Makes the copies and their records durable. */
+  void sync() throws IOException {
+    records.sync();
+  }
+
+  /**
+   * Returns a path for a conflict copy that is unused or already refers to the same inode. Never
+   * follows symbolic links among earlier copies.
+   */
+  private Path chooseCopyPath(Path file, String path, long version) throws IOException {
+    Path to = Files.createDirectories(copiesDirectory.resolve(Long.toString(version)));
+    String[] names = path.split("/", -1);
+    for (int level = 0; level < names.length - 1; level++) {
+      to = to.resolve(names[level]);
+      for (int taken = 1; !Files.isDirectory(to, LinkOption.NOFOLLOW_LINKS); ) {
+        if (Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
+          to = to.resolveSibling(numberedName(names[level], taken++));
+        } else {
+          Files.createDirectory(to);
+        }
+      }
+    }
+    to = to.resolve(names[names.length - 1]);
+    long inode = FileStat.of(file).inode();
+    for (int taken = 1;
+        Files.exists(to, LinkOption.NOFOLLOW_LINKS) && FileStat.of(to).inode() != inode;
+        taken++) {
+      to = to.resolveSibling(numberedName(names[names.length - 1], taken));
+    }
+    return to;
+  }
+
+  /**
+   * Returns NAME~, NAME~2 and so on. NAME is truncated if the result would exceed the file name
+   * limit.
+   */
+  private static String numberedName(String name, int number) {
+    String suffix = number == 1 ? "~" : "~" + number;
+    String stem = name;
+    while ((stem + suffix).getBytes(FileNameEncoding.CHARSET).length > MAX_NAME_BYTES) {
+      stem = stem.substring(0, stem.offsetByCodePoints(stem.length(), -1));
+    }
+    return stem + suffix;
+  }
+
+  /** Returns the undismissed copies, the oldest first. */
+  List<DisplacedEdit> listUndismissed() throws IOException {
+    return records.all();
+  }
+
+  /** Stops reporting all conflict copies. They stay on disk until {@link #prune} deletes them. */
+  void dismiss() throws IOException {
+    records.remove(records.all());
+  }
+
+  /** See {@link io.ssyncd.files.LocalTree#releaseCopiesIn}. */
+  boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
+    Map<String, TreeEntry> entries = proven.byPath();
+    List<DisplacedEdit> redundant = new ArrayList<>();
+    List<DisplacedEdit> redone = new ArrayList<>();
+    boolean complete = true;
+    for (DisplacedEdit each : records.all()) {
+      TreeEntry entry = entries.get(each.path());
+      if (!each.hasCopy()
+          && version >= each.base()
+          && each.undone().equals(UndoneChanges.state(entry))) {
+        // The change counts as restored only if the file on disk agrees, because an unpublished
+        // edit would undo it again.
+        if (each.undone().equals(stateOf(root.resolve(each.path())))) {
+          redone.add(each);
+        } else {
+          complete = false;
+        }
+      }
+      Path copy = root.resolve(each.copy());
+      if (entry == null || version < each.base() || !isCopy(copy)) {
+        continue;
+      }
+      if (FileStat.of(copy).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(copy)) {
+        complete = false;
+      } else if (hasContent(copy, entry)) {
+        redundant.add(each);
+      }
+    }
+    records.remove(redone);
+    records.remove(redundant);
+    for (DisplacedEdit each : redundant) {
+      log.info(
+          "Deleting the conflict copy of {}, because version {} now contains the same edit.",
+          each.path(),
+          version);
+      deleteWithEmptyParents(root.resolve(each.copy()));
+    }
+    return complete;
+  }
+
+  private boolean isCopy(Path copy) {
+    return copy.normalize().startsWith(copiesDirectory.normalize())
+        && Files.exists(copy, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  static boolean hasContent(Path copy, TreeEntry entry) throws IOException {
+    FileStat stat = FileStat.of(copy);
+    return switch (entry.type()) {
+      case FILE ->
+          stat.fileType() == FileStat.FILE
+              && stat.size() == entry.size()
+              && new BlobLocation(copy, 0, stat.size())
+                  .matchesHash(Objects.requireNonNull(entry.hash()));
+      case LINK ->
+          stat.fileType() == FileStat.LINK
+              && Files.readSymbolicLink(copy).toString().equals(entry.target());
+      case DIRECTORY -> false;
+    };
+  }
+
+  private void deleteWithEmptyParents(Path copy) throws IOException {
+    for (Path at = copy; !at.equals(copiesDirectory); at = Objects.requireNonNull(at.getParent())) {
+      try {
+        Files.delete(at);
+      } catch (DirectoryNotEmptyException e) {
+        return;
+      }
+    }
+  }
+
+  /**
+   * Throws if the undismissed conflict copies have reached the count or size limit. They are never
+   * deleted automatically.
+   */
+  void checkCapacity() throws IOException, RefusedException {
+    List<DisplacedEdit> copies = records.all();
+    long bytes =
+        copies.stream()
+            .filter(DisplacedEdit::hasCopy)
+            .mapToLong(each -> root.resolve(each.copy()).toFile().length())
+            .sum();
+    if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
+      throw new RefusedException(
+          RefusedException.Reason.BOUND,
+          "this member has reached its limit for conflict copies ("
+              + copies.size()
+              + " copies, "
+              + (bytes >> 20)
+              + " MiB). Review "
+              + copiesDirectory
+              + ", then run ssyncdctl files dismiss");
+    }
+  }
+
+  /** Returns the conflict copy directories, one for each version, newest first. */
+  List<Path> listVersionDirectories() throws IOException {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> some =
+        Files.newDirectoryStream(copiesDirectory, ConflictCopies::isVersionDirectory)) {
+      some.forEach(found::add);
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+    found.sort(Comparator.comparingLong(ConflictCopies::version).reversed());
+    return found;
+  }
+
+  private static boolean isVersionDirectory(Path each) {
+    return each.getFileName().toString().matches("[0-9]{1,18}");
+  }
+
+  private static long version(Path each) {
+    return Long.parseLong(each.getFileName().toString());
+  }
+
+  /**
+   * Deletes the oldest directories beyond {@code maxDirectories}, except those with undismissed
+   * copies.
+   */
+  void prune(int maxDirectories) throws IOException {
+    Set<Long> reported = new HashSet<>();
+    records.all().forEach(each -> reported.add(each.version()));
+    List<Path> found =
+        listVersionDirectories().stream()
+            .filter(each -> !reported.contains(version(each)))
+            .toList();
+    for (Path each : found.subList(Math.min(maxDirectories, found.size()), found.size())) {
+      steps.beforeWrite("forget " + each.getFileName());
+      log.warn(
+          "Deleting the old conflict copies in {}, because the number of conflict copy directories"
+              + " exceeds the file set's 'keep' setting.",
+          each);
+      StagedTree.deleteAll(each);
+    }
+  }
+}

@@ -1,0 +1,142 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.log.file.AtomicFile;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The durable list of conflict copies that are neither in a version nor dismissed, stored in {@code
+ * PATH/.ssyncd/displaced}. It omits the copies made by release 1.0.0. If the file is deleted while
+ * the daemon runs, the list survives in memory. Not thread-safe.
+ *
+ * <pre>
+ * n i32, each: path | copy | cause | base i64 | version i64 | undone
+ * </pre>
+ */
+final class ConflictCopyIndex {
+  private static final Logger log = LoggerFactory.getLogger(ConflictCopyIndex.class);
+
+  private final Path file;
+  private final DiskWriteObserver steps;
+  private final Map<String, DisplacedEdit> byCopy = new LinkedHashMap<>();
+  private @Nullable FileStat loadedStat;
+  private boolean dirty;
+
+  ConflictCopyIndex(Path metadataDirectory, DiskWriteObserver steps) {
+    this.file = metadataDirectory.resolve("displaced");
+    this.steps = steps;
+  }
+
+  /** Returns the records, the oldest first. */
+  List<DisplacedEdit> all() throws IOException {
+    refresh();
+    return List.copyOf(byCopy.values());
+  }
+
+  /**
+   * Adds a record unless the same conflict copy or overwritten change is already listed. The record
+   * is durable after {@link #sync}.
+   */
+  void add(DisplacedEdit record) throws IOException {
+    refresh();
+    dirty |= byCopy.putIfAbsent(key(record), record) == null;
+  }
+
+  private static String key(DisplacedEdit record) {
+    return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undone();
+  }
+
+  /** Removes records durably. The list is unchanged if the write fails. */
+  void remove(Collection<DisplacedEdit> records) throws IOException {
+    refresh();
+    Map<String, DisplacedEdit> rest = new LinkedHashMap<>(byCopy);
+    records.forEach(record -> rest.remove(key(record)));
+    if (rest.size() < byCopy.size()) {
+      write(rest.values());
+      byCopy.keySet().retainAll(rest.keySet());
+    }
+  }
+
+  /** Writes the list if it differs from the file. */
+  void sync() throws IOException {
+    refresh();
+    if (dirty) {
+      write(byCopy.values());
+    }
+  }
+
+  private void write(Collection<DisplacedEdit> records) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream out = new DataOutputStream(bytes)) {
+      out.writeInt(records.size());
+      for (DisplacedEdit record : records) {
+        out.writeUTF(record.path());
+        out.writeUTF(record.copy());
+        out.writeUTF(record.cause().name());
+        out.writeLong(record.base());
+        out.writeLong(record.version());
+        out.writeUTF(record.undone());
+      }
+    }
+    Path next = file.resolveSibling("displaced.new");
+    steps.beforeWrite("write displaced");
+    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
+    NativeFiles.syncFileSystem(
+        file); // Syncing the whole file system also makes the hard links of the conflict copies
+    // durable.
+    loadedStat = FileStat.of(file);
+    dirty = false;
+  }
+
+  /**
+   * Loads the file if it has changed since the last read or write, such as after a restart or a
+   * late mount.
+   */
+  private void refresh() throws IOException {
+    FileStat now;
+    try {
+      now = FileStat.of(file);
+    } catch (NoSuchFileException e) {
+      dirty |= !byCopy.isEmpty();
+      return;
+    }
+    if (now.equals(loadedStat)) {
+      return;
+    }
+    byte[] bytes = Files.readAllBytes(file);
+    loadedStat = now;
+    try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
+      for (int left = in.readInt(); left > 0; left--) {
+        DisplacedEdit record =
+            new DisplacedEdit(
+                in.readUTF(),
+                in.readUTF(),
+                DisplacedEdit.Cause.valueOf(in.readUTF()),
+                in.readLong(),
+                in.readLong(),
+                in.readUTF());
+        byCopy.putIfAbsent(key(record), record);
+      }
+    } catch (IOException | IllegalArgumentException e) {
+      log.warn(
+          "The list of conflict copies {} is damaged ({}). Some copies in .ssyncd/aside may not be"
+              + " reported.",
+          file,
+          e.toString());
+    }
+  }
+}

@@ -1,0 +1,250 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.log.OwnFiles;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.SequenceInputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores file contents (blobs) by hash in a directory. A blob of 64 KiB or more gets its own file;
+ * smaller blobs are combined into packs. Blobs are durable only after {@link #sync}.
+ */
+public final class DiskBlobStore implements BlobStore {
+  private static final Logger log = LoggerFactory.getLogger(DiskBlobStore.class);
+
+  final BackgroundThrottle throttle = new BackgroundThrottle();
+  private final Path directory;
+  private final BlobFileIndex files;
+  private final long minFreeBytes;
+
+  /** Thrown when a blob's content does not match its expected hash. */
+  static final class HashMismatchException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    HashMismatchException(Hash expected) {
+      super("the received file content does not match the expected hash " + expected);
+    }
+  }
+
+  /**
+   * Creates a store. The directory is created on first use.
+   *
+   * @param minFreeBytes the number of bytes that must stay free, because the Raft log is on the
+   *     same disk
+   */
+  public DiskBlobStore(Path directory, long minFreeBytes) {
+    this.directory = directory;
+    this.files = new BlobFileIndex(directory);
+    this.minFreeBytes = minFreeBytes;
+  }
+
+  @Override
+  public void throttleWhile(BooleanSupplier traffic) {
+    throttle.setActivityDetector(traffic);
+  }
+
+  @Override
+  public List<Hash> findMissing(Collection<Hash> hashes) {
+    Map<Path, Boolean> there = new HashMap<>();
+    List<Hash> missing = new ArrayList<>();
+    for (Hash hash : hashes) {
+      throttle.yieldIfBusy();
+      BlobLocation place = find(hash);
+      if (place == null || !there.computeIfAbsent(place.file(), Files::exists)) {
+        missing.add(hash);
+      }
+    }
+    return missing;
+  }
+
+  @Override
+  public long size(Hash hash) {
+    BlobLocation place = find(hash);
+    return place != null && Files.exists(place.file()) ? place.length() : -1;
+  }
+
+  private @Nullable BlobLocation find(Hash hash) {
+    try {
+      return files.find(hash);
+    } catch (IOException e) {
+      log.warn("Cannot read the stored file content {} in {}: {}", hash, directory, e.toString());
+      return null;
+    }
+  }
+
+  @Override
+  public void markForVerification(Collection<Hash> hashes) {
+    files.markUnverified(hashes);
+  }
+
+  /**
+   * Forces all blobs to be verified before their next use. Call this after finding a damaged blob,
+   * because others are probably damaged too.
+   */
+  void markAllUnverified() {
+    files.markAllUnverified();
+  }
+
+  @Override
+  public Batch newBatch() {
+    return new PackingBatch();
+  }
+
+  /**
+   * Collects small blobs into packs. A pack that cannot be written is retained, so that {@link
+   * #close} fails as well.
+   */
+  private final class PackingBatch implements Batch {
+    private BlobPack pack = new BlobPack();
+
+    @Override
+    public void put(Hash expected, InputStream from) throws IOException {
+      byte[] buffer = FileContentIo.threadBuffer().array();
+      byte[] first = Arrays.copyOf(buffer, from.readNBytes(buffer, 0, buffer.length));
+      if (first.length == buffer.length) {
+        InputStream all = new SequenceInputStream(new ByteArrayInputStream(first), from);
+        files.add(expected.toString(), to -> write(to, expected, all));
+        return;
+      }
+      if (!Hash.of(first).equals(expected)) {
+        throw new HashMismatchException(expected);
+      }
+      if (pack.isFull()) {
+        flush();
+      }
+      pack.add(expected, first);
+      throttle.yieldIfBusy();
+    }
+
+    @Override
+    public void close() throws IOException {
+      if (!pack.isEmpty()) {
+        flush();
+      }
+    }
+
+    private void flush() throws IOException {
+      requireFreeSpace(pack.sizeBytes());
+      files.add(pack.fileName(), pack::write);
+      throttle.afterWrite(directory, pack.sizeBytes());
+      pack = new BlobPack();
+    }
+  }
+
+  private void write(FileChannel to, Hash expected, InputStream from) throws IOException {
+    MessageDigest digest = Hash.newDigest();
+    byte[] buffer = FileContentIo.threadBuffer().array();
+    long length = 0;
+    for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
+      length += read;
+      if (length > ManifestCodec.MAX_BYTES) {
+        throw new IOException(
+            "the received file content " + expected + " exceeds the size limit for file sets");
+      }
+      requireFreeSpace(read);
+      digest.update(buffer, 0, read);
+      FileContentIo.writeFully(to, ByteBuffer.wrap(buffer, 0, read));
+      throttle.afterWrite(directory, read);
+    }
+    if (!FileContentIo.matchesHash(digest, expected)) {
+      throw new HashMismatchException(expected);
+    }
+  }
+
+  private void requireFreeSpace(long bytes) throws IOException {
+    if (!hasFreeSpace(bytes)) {
+      throw new IOException(diskFullMessage());
+    }
+  }
+
+  private boolean hasFreeSpace(long bytes) throws IOException {
+    return ensureDirectory().toFile().getUsableSpace() - bytes >= minFreeBytes;
+  }
+
+  private Path ensureDirectory() throws IOException {
+    OwnFiles.makeDirectory(directory);
+    return directory;
+  }
+
+  private String diskFullMessage() {
+    return "the disk of "
+        + directory
+        + " would have less than "
+        + minFreeBytes
+        + " bytes of free space";
+  }
+
+  /**
+   * Throws if the directory {@code tree} is on the blob store's disk, and staging {@code next}
+   * would leave too little free space.
+   */
+  void checkSpaceForStaging(Path tree, Manifest next) throws IOException, RefusedException {
+    long bytes = next.entries().stream().mapToLong(TreeEntry::size).sum();
+    Object disk = Files.getAttribute(tree, "unix:dev");
+    if (disk.equals(Files.getAttribute(ensureDirectory(), "unix:dev")) && !hasFreeSpace(bytes)) {
+      throw new RefusedException(RefusedException.Reason.BOUND, diskFullMessage());
+    }
+  }
+
+  @Override
+  public byte[] read(Hash hash, long offset, int maxBytes) throws IOException {
+    throttle.yieldIfBusy();
+    BlobLocation place = find(hash);
+    byte[] buffer = new byte[place == null ? 0 : (int) Math.min(maxBytes, place.length())];
+    try (InputStream from = files.open(hash, offset)) {
+      int length = from.readNBytes(buffer, 0, buffer.length);
+      return length == buffer.length ? buffer : Arrays.copyOf(buffer, length);
+    }
+  }
+
+  /** Opens a stored blob from its first byte. */
+  InputStream open(Hash hash) throws IOException {
+    return files.open(hash, 0);
+  }
+
+  @Override
+  public void retainOnly(Collection<Hash> referenced) throws IOException {
+    IOException failure = null;
+    for (Path each : files.retain(referenced)) {
+      try {
+        files.compact(each);
+      } catch (IOException e) {
+        failure =
+            e; // Continue, because on a full disk, compacting the other files frees the space that
+        // this
+        // file needs.
+      }
+      throttle.yieldIfBusy();
+    }
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  /** Flushes all stored blobs to disk. */
+  void sync() throws IOException {
+    NativeFiles.syncFileSystem(ensureDirectory());
+  }
+}

@@ -1,0 +1,441 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.WithheldPath;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.function.IntConsumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A file set on the local disk. ssyncd keeps its own files in {@code .ssyncd} inside the file set's
+ * directory, because renames work only within one mount:
+ *
+ * <ul>
+ *   <li>{@code live}: the installed version and its manifest
+ *   <li>{@code journal}: the version being installed; an interrupted switch is completed on the
+ *       next access
+ *   <li>{@code plan}: how that switch treats local edits
+ *   <li>{@code VERSION/}: a staged version
+ *   <li>{@code outgoing}: the file that a switch has just replaced; {@code outgoing.path} gives its
+ *       path
+ *   <li>{@code aside/}: the conflict copies
+ *   <li>{@code displaced}: the list of conflict copies that are still reported
+ * </ul>
+ */
+public final class DiskFileSetTree implements LocalTree {
+  /**
+   * The placeholder version number under which files are staged for the check command before they
+   * are published.
+   */
+  private static final long CANDIDATE_VERSION = 0;
+
+  /**
+   * The maximum number of runs of the check command before a reload. The check is repeated if files
+   * change while it runs.
+   */
+  static final int MAX_CHECKS = 3;
+
+  private static final Logger log = LoggerFactory.getLogger(DiskFileSetTree.class);
+
+  private final FileSet set;
+  private final DiskBlobStore blobs;
+  private final DiskWriteObserver writeObserver;
+  private final Path metadataDirectory;
+  private final FileSetExcludeRules excludes;
+  private final FileSetScanner reader;
+  private final FileSetWatcher watch;
+  private final PublishableTreeBuilder snapshots;
+  private final FileSetCommandRunner programs;
+  private final ConflictCopies conflictCopies;
+  private final FileSetVersionMarkers markers;
+  private final JournaledTreeSwitcher installer;
+
+  /**
+   * The manifest of the live directory that last passed the check command; null if there is none.
+   */
+  private @Nullable Manifest lastCheckedManifest;
+
+  private volatile List<WithheldPath> omitted = List.of();
+
+  /** The result of the last scan; null once this process has changed the directory. */
+  private @Nullable FileSetScanResult lastScan;
+
+  /** Creates the tree for a file set whose directory need not exist yet. */
+  public DiskFileSetTree(FileSet set, DiskBlobStore blobs) {
+    this(set, blobs, DiskWriteObserver.NONE, System::nanoTime);
+  }
+
+  DiskFileSetTree(
+      FileSet set, DiskBlobStore blobs, DiskWriteObserver writeObserver, LongSupplier nanoClock) {
+    this.set = set;
+    this.blobs = blobs;
+    this.writeObserver = writeObserver;
+    this.metadataDirectory = set.path().resolve(TreeRules.METADATA_DIRECTORY);
+    this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
+    this.reader = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
+    this.watch = new FileSetWatcher(set.path(), excludes, set.settle(), nanoClock);
+    this.snapshots = new PublishableTreeBuilder(set.path(), watch, new FileContentCollector(blobs));
+    this.programs = new FileSetCommandRunner(set);
+    this.conflictCopies = new ConflictCopies(set.path(), writeObserver);
+    this.markers = new FileSetVersionMarkers(set.path(), metadataDirectory, writeObserver);
+    this.installer =
+        new JournaledTreeSwitcher(
+            set, metadataDirectory, reader, blobs, markers, conflictCopies, writeObserver);
+  }
+
+  @Override
+  public FileSet set() {
+    return set;
+  }
+
+  @Override
+  public boolean isScanDue() {
+    return watch.isScanDue();
+  }
+
+  @Override
+  public boolean isSettled() {
+    return watch.isSettled();
+  }
+
+  @Override
+  public long millisUntilScanDue() {
+    return watch.dueInMs();
+  }
+
+  @Override
+  public void onChange(Runnable listener) {
+    watch.onChange(listener);
+  }
+
+  @Override
+  public boolean isWatched() {
+    return watch.isFullyWatched();
+  }
+
+  @Override
+  public long watchOverflowCount() {
+    return watch.overflowCount();
+  }
+
+  /**
+   * Returns when a path last changed, so that tests can wait for inotify events. See {@link
+   * EditDebouncer#lastChangeNanos}.
+   */
+  long changedNanos(String path) {
+    watch.processEvents();
+    return watch.debouncer().lastChangeNanos(path);
+  }
+
+  // ---- Publishing local files ----
+
+  @Override
+  public Manifest read() throws IOException, RefusedException {
+    return snapshot().manifest();
+  }
+
+  private PublishableTree snapshot() throws IOException, RefusedException {
+    return snapshots.captureNow(scanDirectory(ScanDepth.CHANGED_FILES), markers.live());
+  }
+
+  @Override
+  public List<WithheldPath> withheldPaths() {
+    return snapshots.withheld();
+  }
+
+  @Override
+  public List<WithheldPath> omittedPaths() {
+    return omitted;
+  }
+
+  private FileSetScanResult scanDirectory(ScanDepth depth) throws IOException, RefusedException {
+    installer.recoverInterruptedSwitch();
+    lastScan = null;
+    FileSetScanResult now = reader.scan(depth, markers.live().abandoned());
+    lastScan = now;
+    installer.recordLocalEdits(now);
+    return now;
+  }
+
+  @Override
+  public void recordEditHistory() throws IOException, RefusedException {
+    if (watch.mayHaveChanged() && liveVersion() != 0) {
+      installer.recordLocalEdits(reader.scan(ScanDepth.CHANGED_FILES, markers.live().abandoned()));
+    }
+  }
+
+  @Override
+  public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
+    return snapshots.scan(() -> scanDirectory(depth), markers::live).manifest();
+  }
+
+  @Override
+  public Manifest collect(Manifest before, boolean force) throws IOException, RefusedException {
+    PublishableTree collected = collectLive(snapshot(), before, force);
+    omitted = collected.withheld();
+    return collected.manifest();
+  }
+
+  @Override
+  public Manifest collectScanned(Manifest before) throws IOException, RefusedException {
+    PublishableTree last = snapshots.lastScanIfCurrent(liveVersion());
+    return collectLive(last == null ? snapshot() : last, before, /* force= */ false).manifest();
+  }
+
+  /** Returns the last scan if no change has been reported since; otherwise null. */
+  private @Nullable FileSetScanResult lastScanIfCurrent() {
+    return watch.mayHaveChanged() ? null : lastScan;
+  }
+
+  private PublishableTree collectLive(PublishableTree read, Manifest before, boolean force)
+      throws IOException, RefusedException {
+    conflictCopies.checkCapacity();
+    if (!force) {
+      FileContentCollector.rejectMassDeletion(excludes.selectedEntries(before), read.manifest());
+    }
+    PublishableTree stored = snapshots.store(read);
+    runCheckCommand(stored.manifest());
+    lastCheckedManifest = stored.manifest();
+    return stored;
+  }
+
+  @Override
+  public Manifest collect(Path from, Manifest before, boolean force)
+      throws IOException, RefusedException {
+    Manifest next =
+        new FileSetScanner(from, set.path(), excludes, blobs.throttle)
+            .scan(ScanDepth.ALL_FILES, Set.of())
+            .manifest();
+    if (!force) {
+      FileContentCollector.rejectMassDeletion(excludes.selectedEntries(before), next);
+    }
+    List<String> changed = new FileContentCollector(blobs).storeContents(from, next);
+    if (!changed.isEmpty()) {
+      throw FileContentCollector.changedWhileRead(changed.get(0));
+    }
+    runCheckCommand(next);
+    return next;
+  }
+
+  /**
+   * Runs the check command on a staged copy. In the live directory, a check that writes files would
+   * cause edits and thus further checks.
+   */
+  private void runCheckCommand(Manifest next) throws IOException, RefusedException {
+    lastCheckedManifest = null;
+    if (programs.hasCheckCommand()) {
+      stage(CANDIDATE_VERSION, next);
+      unstage(CANDIDATE_VERSION);
+    }
+  }
+
+  @Override
+  public Manifest storeLiveVersion() throws IOException, RefusedException {
+    FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
+    Manifest version = markers.live().manifest();
+    new FileContentCollector(blobs).storeMissingContents(set.path(), version, now);
+    return version;
+  }
+
+  // ---- Installing versions ----
+
+  @Override
+  public void stage(long version, Manifest next, IntConsumer done)
+      throws IOException, RefusedException {
+    boolean ready = next.equals(lastCheckedManifest);
+    lastCheckedManifest = null;
+    if (ready) {
+      return; // This manifest was just collected from the live directory and checked, so nothing
+      // needs
+      // staging.
+    }
+    TreeRules.check(next.entries());
+    Manifest selected = excludes.selectedEntries(next);
+    TreeRules.checkLinks(selected.entries(), set.path().toString());
+    FileSetScanner.checkNames(selected);
+    FileSetScanResult live = lastScanIfCurrent();
+    if (live == null) {
+      live = reader.scan(ScanDepth.CHANGED_FILES, markers.live().abandoned());
+    }
+    live.checkReplaceable();
+    installer.recordLocalEdits(live);
+    if (version > liveVersion() && hasEdits(Manifest.of(live.entries.values()))) {
+      conflictCopies.checkCapacity();
+    }
+    blobs.checkSpaceForStaging(set.path(), selected);
+    installer.ensureMetadataDirectory();
+    new FileOwnerResolver().check(selected, metadataDirectory);
+    StagedTree staged = stagedTree(version);
+    try {
+      staged.stageAndCheck(selected, live, programs, done);
+      blobs.sync();
+      NativeFiles.syncFileSystem(metadataDirectory);
+    } catch (IOException | RefusedException e) {
+      staged.delete();
+      throw e;
+    }
+  }
+
+  private StagedTree stagedTree(long version) {
+    return new StagedTree(metadataDirectory, version, blobs, writeObserver);
+  }
+
+  @Override
+  public void unstage(long version) throws IOException {
+    stagedTree(version).delete();
+  }
+
+  @Override
+  public boolean switchTo(
+      long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
+      throws IOException {
+    // A switch that discards edits must scan again, to find edits that inotify did not report.
+    FileSetScanResult last =
+        version <= liveVersion()
+                || !cause.keepsNonConflictingEdits()
+                || markers.isSwitchInProgress()
+            ? null
+            : lastScanIfCurrent();
+    lastScan = null;
+    return installer.switchTo(new SwitchPlan(version, cause, preserveBase), next, last);
+  }
+
+  @Override
+  public void preserveRolledBack(long version, Manifest rolledBack, Manifest before)
+      throws IOException {
+    installer.preserveRolledBack(version, rolledBack, before);
+  }
+
+  @Override
+  public long resumeInterruptedSwitch() throws IOException {
+    if (markers.isSwitchInProgress()) {
+      lastScan = null;
+      try {
+        installer.recoverInterruptedSwitch();
+      } catch (IOException e) {
+        log.warn(
+            "File set {}: cannot complete the interrupted installation of a version: {}",
+            set.name(),
+            e.toString());
+      }
+    }
+    return markers.live().version();
+  }
+
+  @Override
+  public void markPublished(long version, Manifest ours) throws IOException {
+    FileSetScanResult last = lastScanIfCurrent();
+    lastScan = null;
+    installer.markInstalled(version, ours, last);
+  }
+
+  @Override
+  public void reload() throws IOException, RefusedException {
+    if (programs.hasCheckCommand() || !set.reload().isEmpty()) {
+      checkEdits();
+    }
+    programs.reload();
+  }
+
+  /**
+   * Runs the check command on the installed version together with the local edits, because the
+   * service will read both. Even without a check command, throws if a file is partly written.
+   */
+  private void checkEdits() throws IOException, RefusedException {
+    try {
+      FileSetScanResult passed = null;
+      for (int checks = 0; ; checks++) {
+        FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
+        now.tolerateStickyBits();
+        PublishableTree snapshot = snapshots.captureNow(now, markers.live());
+        if (!programs.hasCheckCommand()
+            || !hasEdits(Manifest.of(now.entries.values()))
+            || (passed != null && !snapshots.hasEditsBetween(passed, now))) {
+          return;
+        }
+        if (checks == MAX_CHECKS) {
+          log.warn(
+              "File set {}: the files changed each time the check command ran, so the service is"
+                  + " reloaded with files that may be unchecked.",
+              set.name());
+          return;
+        }
+        runCheckCommand(snapshots.storeWithWithheld(snapshot, now, markers.live()));
+        passed = now;
+      }
+    } catch (RefusedException e) {
+      if (e.reason() == RefusedException.Reason.SHRUNK) {
+        throw e; // The file set's directory is missing.
+      }
+      if (programs.hasCheckCommand() || e.reason() == RefusedException.Reason.BUSY) {
+        throw new EditsRefusedException(e);
+      }
+      log.debug(
+          "File set {}: the local edits cannot be published, but the service is reloaded anyway.",
+          set.name(),
+          e);
+    }
+  }
+
+  private boolean hasEdits(Manifest now) throws IOException {
+    return !ManifestCodec.digest(now)
+        .equals(ManifestCodec.digest(excludes.selectedEntries(markers.live().manifest())));
+  }
+
+  // ---- Local state ----
+
+  @Override
+  public long liveVersion() {
+    try {
+      return markers.isSwitchInProgress() ? 0 : markers.live().version();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public List<Path> conflictDirectories() {
+    try {
+      return conflictCopies.listVersionDirectories();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public List<DisplacedEdit> displacedEdits() throws IOException {
+    return conflictCopies.listUndismissed();
+  }
+
+  @Override
+  public boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
+    // During an interrupted switch, a conflict copy may still be a hard link to the live file.
+    return !markers.isSwitchInProgress() && conflictCopies.releaseCopiesIn(version, proven);
+  }
+
+  @Override
+  public void dismiss() throws IOException {
+    installer.ensureMetadataDirectory();
+    conflictCopies.dismiss();
+  }
+
+  @Override
+  public void close() {
+    watch.close();
+  }
+}

@@ -1,0 +1,8 @@
+package io.ssyncd.files.tree;
+
+/** Is notified before each change to the disk, so that tests can simulate a crash at that point. */
+interface DiskWriteObserver {
+  DiskWriteObserver NONE = description -> {};
+
+  void beforeWrite(String description);
+}

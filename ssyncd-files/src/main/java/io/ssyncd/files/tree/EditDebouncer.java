@@ -1,0 +1,192 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongSupplier;
+
+/**
+ * Limits how long continuously changing files can delay the publication of other edits.
+ *
+ * <p>A <i>hold</i> begins with the first change, and normally ends with a scan after the quiet
+ * period {@code settle}. If the hold reaches its time limit first, a scan is <i>forced</i>: it
+ * withholds the paths that are open or have just changed, and the rest is published. The withheld
+ * paths then count as <i>unstable</i>. Their changes start no further hold, so other edits are
+ * published after the usual quiet period. Files with ever new names never become unstable in time,
+ * so they cause one forced scan per time limit.
+ *
+ * <p>Used only by the file set's thread.
+ */
+final class EditDebouncer {
+  private static final Duration MIN_HOLD_LIMIT = Duration.ofSeconds(10);
+  private static final int SETTLES_PER_LIMIT = 10;
+
+  /**
+   * The maximum number of tracked paths, which is twice a file set's file limit. Beyond it, change
+   * events are treated as lost.
+   */
+  private static final int MAX_RECENT_PATHS = 20_000;
+
+  private final Duration settle;
+  private final long limitNanos;
+  private final LongSupplier nanoClock;
+
+  /**
+   * The time at which each path last changed. A scan removes the paths whose quiet period has
+   * passed.
+   */
+  private final Map<String, Long> lastChangeNanos = new HashMap<>();
+
+  private Set<String> unstablePaths = Set.of();
+  private boolean eventsLost;
+  private long lostNanos;
+  private boolean holding;
+  private long heldNanos;
+  private long scannedNanos;
+  private boolean forced;
+
+  /** Whether files have kept changing without a quiet period since the last forced scan. */
+  private boolean churning;
+
+  EditDebouncer(Duration settle, LongSupplier nanoClock) {
+    this.settle = settle;
+    this.limitNanos = Math.max(MIN_HOLD_LIMIT.toNanos(), SETTLES_PER_LIMIT * settle.toNanos());
+    this.nanoClock = nanoClock;
+  }
+
+  /**
+   * Records a change, and returns whether it restarts the quiet period that other edits must wait
+   * for.
+   */
+  boolean recordChange(String path) {
+    if (lastChangeNanos.size() >= MAX_RECENT_PATHS) {
+      lastChangeNanos.clear();
+      recordLostEvents();
+    }
+    lastChangeNanos.put(path, nanoClock.getAsLong());
+    return !isUnstable(path);
+  }
+
+  /** Returns when a path last changed, or {@link Long#MIN_VALUE} if it has not changed recently. */
+  long lastChangeNanos(String path) {
+    return lastChangeNanos.getOrDefault(path, Long.MIN_VALUE);
+  }
+
+  /** Records that unknown paths have changed. */
+  void recordLostEvents() {
+    eventsLost = true;
+    lostNanos = nanoClock.getAsLong();
+  }
+
+  void startHold() {
+    if (!holding) {
+      holding = true;
+      heldNanos = nanoClock.getAsLong();
+    }
+  }
+
+  void endHold() {
+    holding = false;
+  }
+
+  /**
+   * Returns the time until a scan is due regardless of events. Continuously changing paths are
+   * polled, because no event reports that a file was closed.
+   */
+  long dueInNanos(long now) {
+    if (holding) {
+      return limitNanos - (now - heldNanos);
+    }
+    return unstablePaths.isEmpty() ? Long.MAX_VALUE : limitNanos / 2 - (now - scannedNanos);
+  }
+
+  void onScanStart(boolean quiet) {
+    scannedNanos = nanoClock.getAsLong();
+    lastChangeNanos.values().removeIf(at -> scannedNanos - at >= settle.toNanos());
+    eventsLost &= scannedNanos - lostNanos < settle.toNanos();
+    forced = holding && scannedNanos - heldNanos >= limitNanos;
+    churning = forced || (churning && !quiet);
+    holding &= !forced;
+  }
+
+  /** Returns whether the last scan must be published although files are still changing. */
+  boolean isForced() {
+    return forced;
+  }
+
+  boolean isContinuouslyChanging() {
+    return churning;
+  }
+
+  private boolean isUnstable(String path) {
+    return PublishableTree.isAtOrBelow(unstablePaths, path);
+  }
+
+  /**
+   * Returns whether a changing path has delayed other edits for long enough, so that they may be
+   * published without it.
+   */
+  boolean mayWithhold(String path) {
+    return churning || isUnstable(path);
+  }
+
+  /**
+   * Returns whether a reload or {@code files write} may proceed without a changing path. A long
+   * {@code settle} setting does not extend this wait, because the leader rolls back a version whose
+   * reload is late.
+   */
+  boolean mayOmit(String path) {
+    return mayWithhold(path)
+        || (holding && nanoClock.getAsLong() - heldNanos >= MIN_HOLD_LIMIT.toNanos());
+  }
+
+  /** Returns the paths that a scan leaves unpublished because they have just changed. */
+  Set<String> changingPaths(FileSetScanResult found, Manifest base) {
+    Set<String> changing = recentlyDeletedPaths(found, base);
+    if (churning || !unstablePaths.isEmpty()) {
+      Set<String> published = base.byPath().keySet();
+      for (TreeEntry entry : found.entries.values()) {
+        String path = entry.path();
+        // A change to an already published directory does not count, because its files are tracked
+        // individually.
+        boolean changed =
+            entry.type() == Type.DIRECTORY
+                ? lastChangeNanos.containsKey(path) && !published.contains(path)
+                : lastChangeNanos.containsKey(path) || found.changedWithin(path, settle);
+        if (changed && mayWithhold(path)) {
+          changing.add(path);
+        }
+      }
+    }
+    return changing;
+  }
+
+  /** Returns the published paths that are missing, but may be between a deletion and a rewrite. */
+  Set<String> recentlyDeletedPaths(FileSetScanResult found, Manifest base) {
+    Set<String> deleted = new HashSet<>();
+    if (churning || !unstablePaths.isEmpty()) {
+      for (TreeEntry entry : base.entries()) {
+        String path = entry.path();
+        if (!found.entries.containsKey(path)
+            && mayWithhold(path)
+            && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
+          deleted.add(path);
+        }
+      }
+    }
+    return deleted;
+  }
+
+  /**
+   * Sets the paths that count as continuously changing: those that the last scan left unpublished
+   * because they were open or had just changed.
+   */
+  void setUnstablePaths(Set<String> paths) {
+    unstablePaths = Set.copyOf(paths);
+  }
+}

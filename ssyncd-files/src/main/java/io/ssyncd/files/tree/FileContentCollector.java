@@ -1,0 +1,111 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Copies the files of a directory into the blob store, so that other members can fetch them. */
+final class FileContentCollector {
+  private final DiskBlobStore blobs;
+
+  FileContentCollector(DiskBlobStore blobs) {
+    this.blobs = blobs;
+  }
+
+  /**
+   * Throws if more than half of the files are missing and the total number of files has decreased.
+   * Renaming files therefore passes the check.
+   */
+  static void rejectMassDeletion(Manifest before, Manifest next) throws RefusedException {
+    Set<String> oldPaths = filePaths(before);
+    Set<String> newPaths = filePaths(next);
+    long missingCount = oldPaths.stream().filter(path -> !newPaths.contains(path)).count();
+    if (2 * missingCount > oldPaths.size() && newPaths.size() < oldPaths.size()) {
+      throw new RefusedException(
+          Reason.SHRUNK,
+          missingCount
+              + " of "
+              + oldPaths.size()
+              + " files are missing. Restore them with ssyncdctl files restore --last-known, or"
+              + " delete them on all members with ssyncdctl files write --force");
+    }
+  }
+
+  private static Set<String> filePaths(Manifest of) {
+    return of.entries().stream()
+        .filter(entry -> entry.type() != Type.DIRECTORY)
+        .map(TreeEntry::path)
+        .collect(Collectors.toSet());
+  }
+
+  /**
+   * Stores the contents of a manifest that was just scanned. Returns the paths of the files that
+   * have changed since the scan.
+   */
+  List<String> storeContents(Path root, Manifest read) throws IOException {
+    Set<Hash> missing = new HashSet<>(blobs.findMissing(read.contentHashes()));
+    List<String> changed = new ArrayList<>();
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, DiskWriteObserver.NONE);
+        BlobStore.Batch batch = blobs.newBatch()) {
+      for (TreeEntry entry : read.entries()) {
+        Hash hash = entry.hash();
+        if (hash != null && missing.contains(hash)) {
+          if (storeContents(tree, entry.path(), hash, batch)) {
+            missing.remove(hash);
+          } else {
+            changed.add(entry.path());
+          }
+        }
+      }
+    }
+    blobs.sync();
+    return changed;
+  }
+
+  static RefusedException changedWhileRead(String path) {
+    return new RefusedException(Reason.BUSY, path + " changed while ssyncd was reading it");
+  }
+
+  /** Stores those missing contents of a version that the live directory still has. */
+  void storeMissingContents(Path root, Manifest version, FileSetScanResult live)
+      throws IOException {
+    Set<Hash> missing = new HashSet<>(blobs.findMissing(version.contentHashes()));
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, DiskWriteObserver.NONE);
+        BlobStore.Batch batch = blobs.newBatch()) {
+      for (TreeEntry entry : live.entries.values()) {
+        Hash hash = entry.hash();
+        if (hash != null
+            && missing.contains(hash)
+            && storeContents(tree, entry.path(), hash, batch)) {
+          missing.remove(hash);
+        }
+      }
+    }
+    blobs.sync();
+  }
+
+  /** Stores one file. Returns false if the file is gone or no longer has the expected hash. */
+  private static boolean storeContents(
+      SecureDirectoryTree tree, String path, Hash hash, BlobStore.Batch batch) throws IOException {
+    try (InputStream contents = tree.read(path)) {
+      batch.put(hash, contents);
+      return true;
+    } catch (NoSuchFileException | NotDirectoryException | DiskBlobStore.HashMismatchException e) {
+      return false;
+    }
+  }
+}

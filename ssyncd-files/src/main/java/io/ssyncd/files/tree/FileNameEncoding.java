@@ -1,0 +1,59 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.WithheldPath.Cause;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+
+/**
+ * Checks the conversion between the bytes of file names and strings, which depends on the JVM's
+ * locale.
+ */
+final class FileNameEncoding {
+  static final Charset CHARSET = Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
+
+  private FileNameEncoding() {}
+
+  /** Returns whether a name converts to text and back without loss. */
+  static boolean isDecodable(Path name) {
+    try {
+      return Path.of(name.toString()).equals(name);
+    } catch (InvalidPathException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Returns whether a symbolic link's target converts to a string without loss. Redundant slashes,
+   * which the conversion removes, do not count as a loss.
+   */
+  static boolean isDecodableLinkTarget(Path target) {
+    return target.toString().indexOf('\uFFFD') < 0 || isDecodable(target);
+  }
+
+  static boolean hasControlCharacter(String name) {
+    return name.chars().anyMatch(Character::isISOControl);
+  }
+
+  /** Returns whether this process can address a file by this path. */
+  static boolean canEncode(String path) {
+    return CHARSET.newEncoder().canEncode(path);
+  }
+
+  /**
+   * Returns why a file name cannot be decoded: {@code inUtf8} in a UTF-8 locale, otherwise the
+   * locale itself.
+   */
+  static Cause causeForUndecodableName(Cause inUtf8) {
+    return CHARSET.equals(StandardCharsets.UTF_8) ? inUtf8 : Cause.LOCALE;
+  }
+
+  /**
+   * Returns the last component of a path, with unusual bytes escaped as in {@code caf\xE9.html}.
+   */
+  static String escapedName(Path file) {
+    String[] parts = file.toUri().getRawPath().split("/");
+    return parts[parts.length - 1].replace("%20", " ").replace("%", "\\x");
+  }
+}

@@ -1,0 +1,141 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.GroupPrincipal;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.UserPrincipal;
+import java.nio.file.attribute.UserPrincipalLookupService;
+import java.nio.file.attribute.UserPrincipalNotFoundException;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Resolves and applies file owners and groups, which are replicated by name. As in rsync, an ID
+ * without a name on the source host is replicated as a number. Use an instance for one operation
+ * only, because it caches accounts. Not thread-safe.
+ */
+final class FileOwnerResolver {
+  private static final UserPrincipalLookupService LOOKUP_SERVICE =
+      FileSystems.getDefault().getUserPrincipalLookupService();
+
+  /** Caches user lookups, because many files usually share a few owners. */
+  private final Map<String, UserPrincipal> users = new HashMap<>();
+
+  private final Map<String, GroupPrincipal> groups = new HashMap<>();
+
+  /**
+   * Checks that all owners and groups in a manifest exist on this host and read back under the same
+   * names. Otherwise a numeric ID that has a local name, or an alias, would look like a local edit.
+   *
+   * @param probeDirectory a directory in which to create a test file
+   * @throws RefusedException if an owner or group is unknown or has another name
+   */
+  void check(Manifest manifest, Path probeDirectory) throws IOException, RefusedException {
+    requireOwnersExist(manifest);
+    Path probe = probeDirectory.resolve("owner");
+    OwnFiles.create(probe).close();
+    try {
+      PosixFileAttributeView view = Files.getFileAttributeView(probe, PosixFileAttributeView.class);
+      for (Map.Entry<String, UserPrincipal> each : users.entrySet()) {
+        view.setOwner(each.getValue());
+        requireSameName(each.getKey(), view.getOwner());
+      }
+      for (Map.Entry<String, GroupPrincipal> each : groups.entrySet()) {
+        view.setGroup(each.getValue());
+        requireSameName(each.getKey(), view.readAttributes().group());
+      }
+    } finally {
+      Files.delete(probe);
+    }
+  }
+
+  private static void requireSameName(String name, UserPrincipal resolved) throws RefusedException {
+    if (!name.equals(resolved.getName())) {
+      throw new RefusedException(
+          Reason.OWNER,
+          "the numeric ID "
+              + name
+              + " belongs to "
+              + resolved.getName()
+              + " on this member. Give the files an owner and a group whose names exist on all"
+              + " members");
+    }
+  }
+
+  private void requireOwnersExist(Manifest manifest) throws IOException, RefusedException {
+    for (TreeEntry entry : manifest.entries()) {
+      try {
+        UserPrincipal unused = user(entry.owner());
+        unused = group(entry.group());
+      } catch (UserPrincipalNotFoundException e) {
+        throw new RefusedException(
+            Reason.OWNER,
+            "the user or group "
+                + e.getName()
+                + ", which owns "
+                + entry.path()
+                + ", does not exist on this member");
+      }
+    }
+  }
+
+  private UserPrincipal user(String name) throws IOException {
+    UserPrincipal user = users.get(name);
+    if (user == null) {
+      user = LOOKUP_SERVICE.lookupPrincipalByName(name);
+      users.put(name, user);
+    }
+    return user;
+  }
+
+  private GroupPrincipal group(String name) throws IOException {
+    GroupPrincipal group = groups.get(name);
+    if (group == null) {
+      group = LOOKUP_SERVICE.lookupPrincipalByGroupName(name);
+      groups.put(name, group);
+    }
+    return group;
+  }
+
+  /**
+   * Sets the owner, group and mode from a manifest entry. The mode is skipped for symbolic links.
+   */
+  void setOwnerAndMode(PosixFileAttributeView view, TreeEntry entry) throws IOException {
+    setOwner(view, entry);
+    if (entry.type() != Type.LINK) {
+      view.setPermissions(permissions(entry.mode()));
+    }
+  }
+
+  void setOwner(PosixFileAttributeView view, TreeEntry entry) throws IOException {
+    view.setOwner(user(entry.owner()));
+    view.setGroup(group(entry.group()));
+  }
+
+  static Set<PosixFilePermission> permissions(int mode) {
+    Set<PosixFilePermission> all = EnumSet.noneOf(PosixFilePermission.class);
+    int bit = 0400;
+    for (PosixFilePermission each :
+        PosixFilePermission
+            .values()) { // The enum constants are in the order of the mode bits, starting with the
+      // owner's read bit.
+      if ((mode & bit) != 0) {
+        all.add(each);
+      }
+      bit >>= 1;
+    }
+    return all;
+  }
+}

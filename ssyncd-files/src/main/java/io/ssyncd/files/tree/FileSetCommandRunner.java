@@ -1,0 +1,104 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.source.program.ProgramFile;
+import io.ssyncd.source.program.ProgramRun;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Runs a file set's {@code check} and {@code reload} commands, with the same safety rules as hooks.
+ */
+final class FileSetCommandRunner {
+  /** Must be shorter than the time for which the leader waits for a member to prepare a version. */
+  private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(50);
+
+  private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(60);
+
+  private static final int MAX_ERROR_LENGTH = 1_000;
+
+  /**
+   * The shell script that runs the check command in a private mount namespace. It mounts the live
+   * directory inside the staged one, so that links to ignored files resolve, and then mounts the
+   * staged directory over the live path. All variable parts are passed as arguments.
+   */
+  private static final String BIND_MOUNT_SCRIPT =
+      "[ ! -d \"$1/.ssyncd\" ] || mount --bind \"$2\" \"$1/.ssyncd\" || exit 125; "
+          + "mount --rbind \"$1\" \"$2\" || exit 125; "
+          + "shift 2; exec \"$@\"";
+
+  private final FileSet set;
+
+  FileSetCommandRunner(FileSet set) {
+    this.set = set;
+  }
+
+  boolean hasCheckCommand() {
+    return !set.check().isEmpty();
+  }
+
+  /**
+   * Runs the check command with the staged directory mounted at the live path. Other processes do
+   * not see that mount.
+   */
+  void check(Path staged) throws RefusedException {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                "/usr/bin/unshare",
+                "--mount",
+                "--propagation",
+                "private",
+                "/bin/sh",
+                "-c",
+                BIND_MOUNT_SCRIPT,
+                "ssyncd-check",
+                staged.toString(),
+                set.path().toString()));
+    command.addAll(set.check());
+    run(Reason.CHECK, set.check(), command, CHECK_TIMEOUT);
+  }
+
+  void reload() throws RefusedException {
+    run(Reason.RELOAD, set.reload(), set.reload(), RELOAD_TIMEOUT);
+  }
+
+  /**
+   * Runs a command, or does nothing if none is configured.
+   *
+   * @param configured the command as it appears in the configuration
+   * @param command the command line to execute, which may wrap the configured command
+   */
+  private void run(Reason reason, List<String> configured, List<String> command, Duration timeout)
+      throws RefusedException {
+    if (configured.isEmpty()) {
+      return;
+    }
+    String objection = ProgramFile.objection(configured.get(0)).orElse(null);
+    if (objection != null) {
+      throw new RefusedException(reason, objection);
+    }
+    try {
+      ProgramRun.End end = new ProgramRun(command, Map.of("SET", set.name()), timeout).run();
+      if (end.result() != ProgramRun.Result.OK) {
+        String output = String.join("; ", end.output());
+        String subject =
+            output.startsWith("unshare: ") || output.startsWith("mount: ")
+                ? "cannot set up a mount namespace for " + configured.get(0)
+                : configured.get(0);
+        String text = subject + ": " + end.text() + (output.isEmpty() ? "" : ": " + output);
+        throw new RefusedException(
+            reason, text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new RefusedException(
+          reason, configured.get(0) + " was killed because the daemon is stopping");
+    }
+  }
+}

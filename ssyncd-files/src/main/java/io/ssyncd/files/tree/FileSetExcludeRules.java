@@ -1,0 +1,114 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * Decides which paths of a file set are ignored: those excluded by the configuration, and the
+ * temporary files of editors and dpkg. The randomly named temporary files of sed and rsync cannot
+ * be distinguished from user files such as {@code .env.local1}. They stay open until they are
+ * renamed, so publishing waits for them like for any open file.
+ *
+ * <p>A pattern with a slash is a path relative to the file set's directory; any other pattern
+ * matches a name at any depth. {@code *} and {@code ?} never match a slash. Excluding a directory
+ * excludes its contents.
+ *
+ * <p>If the file set has {@code only} patterns, every other top-level name is ignored.
+ */
+final class FileSetExcludeRules {
+  private static final String VIM_PROBE_NAME = "4913";
+
+  private static final Pattern TEMPORARY =
+      Pattern.compile(
+          String.join(
+              "|",
+              "\\..*\\.sw[a-z]", // Swap files of vim and nano.
+              VIM_PROBE_NAME, // vim creates this file to test whether the directory is writable.
+              ".+~", // Backup files of vim, emacs and nano.
+              "#.*#", // Auto-save files of emacs.
+              "\\.#.*", // Lock files of emacs, which are dangling symbolic links.
+              "\\.certbot\\.lock", // certbot keeps this lock file open while its deploy hooks run.
+              ".*\\.dpkg-(new|tmp)"));
+
+  private final List<Pattern> names;
+  private final List<Pattern> paths;
+  private final List<Pattern> only;
+
+  FileSetExcludeRules(List<String> patterns) {
+    this(patterns, List.of());
+  }
+
+  FileSetExcludeRules(List<String> patterns, List<String> only) {
+    this.only = only.stream().map(FileSetExcludeRules::compile).toList();
+    names =
+        patterns.stream()
+            .filter(each -> !isPathPattern(each))
+            .map(FileSetExcludeRules::compile)
+            .toList();
+    paths =
+        patterns.stream()
+            .filter(FileSetExcludeRules::isPathPattern)
+            .map(FileSetExcludeRules::compile)
+            .toList();
+  }
+
+  /**
+   * Returns whether a pattern is a path rather than a name. A trailing slash does not count,
+   * because it only marks a directory, as in rsync.
+   */
+  private static boolean isPathPattern(String pattern) {
+    return stripMatch(pattern, "/+$").contains("/");
+  }
+
+  private static Pattern compile(String pattern) {
+    String quoted = Pattern.quote(stripMatch(stripMatch(pattern, "/+$"), "^/+"));
+    return Pattern.compile(
+        quoted.replace("*", "\\E[^/]*\\Q").replace("?", "\\E[^/]\\Q"), Pattern.DOTALL);
+  }
+
+  private static String stripMatch(String pattern, String without) {
+    return pattern.replaceFirst(without, "");
+  }
+
+  /** Returns whether a path is ignored, assuming that its parent directory is not ignored. */
+  boolean isExcluded(String path) {
+    String name = path.substring(path.lastIndexOf('/') + 1);
+    return isTemporary(name) || isExcludedByConfig(path, name);
+  }
+
+  /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
+  boolean isVimProbe(String path) {
+    return (path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME))
+        && !isExcludedByConfig(path, VIM_PROBE_NAME);
+  }
+
+  private boolean isExcludedByConfig(String path, String name) {
+    return !isSelected(path)
+        || names.stream().anyMatch(each -> each.matcher(name).matches())
+        || paths.stream().anyMatch(each -> each.matcher(path).matches());
+  }
+
+  private boolean isSelected(String path) {
+    if (only.isEmpty()) {
+      return true;
+    }
+    int slash = path.indexOf('/');
+    String top = slash < 0 ? path : path.substring(0, slash);
+    return only.stream().anyMatch(each -> each.matcher(top).matches());
+  }
+
+  /**
+   * Returns the entries of a version that the setting {@code only} selects. A version has other
+   * entries if it predates the setting, or if its author lacked the setting.
+   */
+  Manifest selectedEntries(Manifest version) {
+    return only.isEmpty()
+        ? version
+        : new Manifest(version.entries().stream().filter(each -> isSelected(each.path())).toList());
+  }
+
+  static boolean isTemporary(String name) {
+    return TEMPORARY.matcher(name).matches();
+  }
+}

@@ -1,0 +1,186 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.WithheldPath.Cause;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The result of scanning a file set's directory. Not thread-safe. */
+final class FileSetScanResult {
+  /** The attributes of the file set's top directory, which is not part of any version. */
+  final FileStat root;
+
+  final Map<String, TreeEntry> entries = new HashMap<>();
+
+  /** The attributes of each entry at the time of the scan, by path. */
+  final Map<String, FileStat> stats = new HashMap<>();
+
+  /** The paths that replication ignores: excluded files, sockets and pipes. */
+  final Set<String> ignored = new TreeSet<>();
+
+  /**
+   * The paths that no version may contain, such as symbolic links that point outside the file set.
+   */
+  final Set<String> unsupported = new TreeSet<>();
+
+  /** Paths that cannot be published as they are. {@link #entries} has their actual state. */
+  final Map<String, Cause> withheld = new TreeMap<>();
+
+  /**
+   * The escaped paths of files and directories whose names cannot be replicated. They are in no
+   * other collection, so a version switch does not touch them.
+   */
+  final Map<String, Cause> misnamed = new TreeMap<>();
+
+  final Set<String> mountPoints;
+  final Set<String> abandoned;
+  private final long startedMs = System.currentTimeMillis();
+  private @Nullable RefusedException publishError;
+  private @Nullable RefusedException replaceError;
+  private @Nullable RefusedException stickyBitError;
+  private @Nullable Manifest manifest;
+  private int files;
+  private int directories;
+  private long bytes;
+
+  /**
+   * Creates an empty result.
+   *
+   * @param root the attributes of the top directory
+   * @param mountPoints the mount points below the top directory
+   * @param abandoned see {@link FileSetScanner#scan}
+   */
+  FileSetScanResult(FileStat root, Set<String> mountPoints, Set<String> abandoned) {
+    this.root = root;
+    this.mountPoints = mountPoints;
+    this.abandoned = abandoned;
+  }
+
+  void add(TreeEntry entry, FileStat stat) {
+    entries.put(entry.path(), entry);
+    stats.put(entry.path(), stat);
+    if (entry.type() == Type.DIRECTORY) {
+      directories++;
+    } else {
+      files++;
+    }
+    bytes += entry.size();
+    try {
+      TreeRules.checkTotals(entry.path(), files, directories, bytes);
+    } catch (RefusedException e) {
+      markUnreplaceable(e);
+    }
+  }
+
+  void addMisnamed(String escapedPath, Cause cause) {
+    if (misnamed.size() < TreeRules.MAX_FILES) {
+      misnamed.put(escapedPath, cause);
+    }
+  }
+
+  /**
+   * Returns whether an entry changed during this scan or within {@code before} of its start. A time
+   * in the future does not count, because it means that the clock was set back.
+   */
+  boolean changedWithin(String path, Duration before) {
+    FileStat stat = stats.get(path);
+    long changedMs = stat == null ? 0 : stat.changedNanos() / FileStat.NANOS_PER_MS;
+    return changedMs > startedMs - before.toMillis() && changedMs <= System.currentTimeMillis();
+  }
+
+  /** Records why the directory cannot be published. Only the first reason is kept. */
+  void markUnpublishable(RefusedException error) {
+    if (publishError == null) {
+      publishError = error;
+    }
+  }
+
+  /**
+   * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
+   * the first reason is kept.
+   */
+  void markStickyBit(RefusedException error) {
+    if (stickyBitError == null) {
+      stickyBitError = error;
+    }
+  }
+
+  /**
+   * Ignores sticky bits, for a scan that is only checked and not published. A sticky bit does not
+   * affect the check command, and discarding the edits would not remove it.
+   */
+  void tolerateStickyBits() {
+    stickyBitError = null;
+  }
+
+  /** Records why the directory can neither be published nor be replaced by a version. */
+  void markUnreplaceable(RefusedException error) {
+    markUnpublishable(error);
+    if (replaceError == null) {
+      replaceError = error;
+    }
+  }
+
+  /**
+   * Returns whether the directory exceeds a file set limit. The scan skips the remaining files in
+   * that case.
+   */
+  boolean exceedsLimits() {
+    return replaceError != null && replaceError.reason() == RefusedException.Reason.BOUND;
+  }
+
+  /**
+   * Checks that a version can be installed in the directory.
+   *
+   * @throws RefusedException if the scan found an obstacle, such as a mount point
+   */
+  void checkReplaceable() throws RefusedException {
+    if (replaceError != null) {
+      throw replaceError;
+    }
+  }
+
+  /** Throws if the directory cannot be published, even when the withheld paths are left out. */
+  void checkPublishable() throws RefusedException {
+    if (publishError != null) {
+      throw publishError;
+    }
+    if (stickyBitError != null) {
+      throw stickyBitError;
+    }
+  }
+
+  /**
+   * Returns the manifest of the complete directory. Use {@link PublishableTree} to leave out
+   * withheld paths instead.
+   *
+   * @throws RefusedException if the directory cannot be published, or if a path is withheld
+   */
+  Manifest manifest() throws RefusedException {
+    checkPublishable();
+    if (!withheld.isEmpty() || !misnamed.isEmpty()) {
+      throw WithheldPath.toException(
+          "",
+          Stream.concat(withheld.entrySet().stream(), misnamed.entrySet().stream())
+              .map(each -> new WithheldPath(each.getKey(), each.getValue()))
+              .toList());
+    }
+    if (manifest == null) {
+      Manifest all = Manifest.of(entries.values());
+      TreeRules.check(all.entries());
+      manifest = all;
+    }
+    return manifest;
+  }
+}

@@ -1,0 +1,362 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.WithheldPath.Cause;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.SeekableByteChannel;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.NotLinkException;
+import java.nio.file.Path;
+import java.nio.file.SecureDirectoryStream;
+import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
+import java.security.Principal;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Scans a file set's directory, and hashes only the files that are new or changed. Each entry is
+ * opened relative to its parent, without following symbolic links. Entries that vanish during the
+ * scan count as deleted. Not thread-safe.
+ */
+final class FileSetScanner {
+  private static final Logger log = LoggerFactory.getLogger(FileSetScanner.class);
+
+  /** Java encodes file names according to the locale in which the JVM was started. */
+  private static final String UNENCODABLE_NAME_MESSAGE =
+      "has a name that the daemon's locale cannot represent. Start the daemon with LC_ALL=C.UTF-8";
+
+  private final Path root;
+  private final String livePath;
+  private final FileSetExcludeRules excludes;
+  private final BackgroundThrottle throttle;
+  private final Map<String, CachedEntry> cache = new HashMap<>();
+  private final Map<Integer, String> users = new HashMap<>();
+  private final Map<Integer, String> groups = new HashMap<>();
+
+  private record CachedEntry(FileStat stat, TreeEntry entry) {}
+
+  /**
+   * Creates a scanner for a directory that need not exist yet.
+   *
+   * @param livePath the file set's live path, against which symbolic link targets are checked
+   */
+  FileSetScanner(
+      Path root, Path livePath, FileSetExcludeRules excludes, BackgroundThrottle throttle) {
+    this.root = root;
+    this.livePath = livePath.toString();
+    this.excludes = excludes;
+    this.throttle = throttle;
+  }
+
+  /**
+   * Reads it.
+   *
+   * @param abandoned directories that are none of the tree's while all that is in them is left
+   *     alone
+   * @throws RefusedException if there is no such directory
+   */
+  FileSetScanResult scan(ScanDepth depth, Set<String> abandoned)
+      throws IOException, RefusedException {
+    if (depth == ScanDepth.ALL_FILES) {
+      cache.clear();
+    }
+    users.clear();
+    groups.clear();
+    try {
+      Path real = root.toRealPath();
+      FileSetScanResult found =
+          new FileSetScanResult(
+              FileStat.of(real), FileSetMountTable.mountPointsBelow(real), abandoned);
+      try (SecureDirectoryStream<Path> in = SecureDirectoryTree.open(real)) {
+        scanEntries(in, "", found);
+      }
+      cache.keySet().retainAll(found.entries.keySet());
+      return found;
+    } catch (NoSuchFileException | NotDirectoryException e) {
+      throw new RefusedException(
+          Reason.SHRUNK,
+          root + " is missing or is not a directory. Mount its disk, or create the directory");
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
+    }
+  }
+
+  /** See {@link FileSetExcludeRules#selectedEntries}. */
+  Manifest selectedEntries(Manifest version) {
+    return excludes.selectedEntries(version);
+  }
+
+  private void scanEntries(
+      SecureDirectoryStream<Path> in, String parentPrefix, FileSetScanResult found)
+      throws IOException {
+    for (Path file : in) {
+      throttle.yieldIfBusy();
+      String path = parentPrefix + file.getFileName();
+      if (addIfUnchanged(file, path, found)) {
+        continue;
+      }
+      boolean named = FileNameEncoding.isDecodable(file.getFileName());
+      if (found.exceedsLimits() || file.endsWith(TreeRules.METADATA_DIRECTORY)) {
+        continue;
+      }
+      if (excludes.isExcluded(path)) {
+        boolean unused = named && found.ignored.add(path);
+        if (excludes.isVimProbe(path) && hasContent(file)) {
+          // The file cannot be published, because members of release 1.0.0 ignore this name.
+          found.addMisnamed(path, Cause.RESERVED);
+        }
+      } else if (!named) {
+        found.addMisnamed(
+            parentPrefix + FileNameEncoding.escapedName(file),
+            FileNameEncoding.causeForUndecodableName(Cause.NAME));
+      } else if (FileNameEncoding.hasControlCharacter(path)) {
+        found.addMisnamed(parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
+      } else {
+        scanEntryOrRecordError(in, file, path, found);
+      }
+    }
+  }
+
+  /** Returns false for an empty regular file, and for one that no longer exists. */
+  private static boolean hasContent(Path file) throws IOException {
+    try {
+      FileStat stat = FileStat.of(file);
+      return stat.fileType() != FileStat.FILE || stat.size() > 0;
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Adds a file's cached entry to the scan result if its attributes and owner names are unchanged.
+   * Returns whether the entry was added.
+   */
+  private boolean addIfUnchanged(Path file, String path, FileSetScanResult found)
+      throws IOException {
+    CachedEntry before = cache.get(path);
+    try {
+      if (before == null
+          || found.exceedsLimits()
+          || !before.stat().equals(FileStat.of(file))
+          || !before
+              .entry()
+              .owner()
+              .equals(principalName(users, "owner", before.stat().uid(), file))
+          || !before
+              .entry()
+              .group()
+              .equals(principalName(groups, "group", before.stat().gid(), file))) {
+        return false;
+      }
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+    found.add(before.entry(), before.stat());
+    return true;
+  }
+
+  private void scanEntryOrRecordError(
+      SecureDirectoryStream<Path> in, Path file, String path, FileSetScanResult found)
+      throws IOException {
+    try {
+      TreeRules.checkPath(path);
+      scanEntry(in, file, path, found);
+    } catch (RefusedException e) {
+      found.unsupported.add(path);
+      found.markUnpublishable(e);
+    } catch (NoSuchFileException | NotDirectoryException | NotLinkException e) {
+      log.debug("{} was deleted during the scan.", file);
+    }
+  }
+
+  private void scanEntry(
+      SecureDirectoryStream<Path> in, Path file, String path, FileSetScanResult found)
+      throws IOException, RefusedException {
+    FileStat stat = FileStat.of(file);
+    switch (stat.fileType()) {
+      case FileStat.DIRECTORY -> readDirectory(in, file, path, stat, found);
+      case FileStat.FILE -> readFile(in, file, path, stat, found);
+      case FileStat.LINK -> readLink(file, path, stat, found);
+      case FileStat.SOCKET, FileStat.PIPE -> found.ignored.add(path);
+      default ->
+          throw unsafePathError(
+              path,
+              "is a device file, which cannot be replicated. Add it to exclude in the file set's"
+                  + " configuration");
+    }
+  }
+
+  private void readLink(Path file, String path, FileStat stat, FileSetScanResult found)
+      throws IOException, RefusedException {
+    Path bytes = Files.readSymbolicLink(file);
+    String target = bytes.toString();
+    boolean isText = FileNameEncoding.isDecodableLinkTarget(bytes);
+    if (!isText || FileNameEncoding.hasControlCharacter(target)) {
+      found.unsupported.add(path);
+      found.withheld.put(
+          path, isText ? Cause.TARGET : FileNameEncoding.causeForUndecodableName(Cause.TARGET));
+    } else if (TreeRules.linkEscapesRoot(livePath, path, target)) {
+      throw unsafePathError(
+          path,
+          "links to " + target + ", which is outside the file set. Remove or exclude the link");
+    } else {
+      found.add(entry(Type.LINK, file, path, stat, null, target), stat);
+    }
+  }
+
+  private void readDirectory(
+      SecureDirectoryStream<Path> in,
+      Path file,
+      String path,
+      FileStat stat,
+      FileSetScanResult found)
+      throws IOException {
+    if (found.mountPoints.contains(path)) {
+      found.markUnreplaceable(
+          unsafePathError(
+              path,
+              "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
+                  + " configuration"));
+      return;
+    }
+    if (stat.needsStickyBit()) {
+      found.markStickyBit(
+          unsafePathError(
+              path,
+              "has the sticky bit, which is not replicated. Add the directory to exclude in the"
+                  + " file set's configuration"));
+    }
+    TreeEntry entry =
+        entry(
+            Type.DIRECTORY,
+            file,
+            path,
+            stat,
+            null,
+            null); // Read the directory's attributes first, because it may be deleted while its
+    // contents are
+    // scanned.
+    boolean hasAcl = PosixAcls.hasAccessAcl(file);
+    int before = found.entries.size();
+    try (SecureDirectoryStream<Path> inner =
+        in.newDirectoryStream(file.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
+      scanEntries(inner, path + "/", found);
+    }
+    if (found.entries.size() > before || !found.abandoned.contains(path)) {
+      found.add(entry, stat);
+      if (hasAcl) {
+        found.withheld.put(path, Cause.ACL);
+      }
+    }
+  }
+
+  /** Hashes a file. Marks it as unpublishable if it is being written or has an ACL. */
+  private void readFile(
+      SecureDirectoryStream<Path> in,
+      Path file,
+      String path,
+      FileStat stat,
+      FileSetScanResult found)
+      throws IOException, RefusedException {
+    if (stat.size() > TreeRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
+      found.unsupported.add(
+          path); // An open file that outgrows the size limit, such as a log, must not block the
+      // rest of the
+      // file set.
+      found.withheld.put(path, Cause.OPEN);
+      return;
+    }
+    TreeRules.checkSize(path, stat.size());
+    long nowMs = System.currentTimeMillis();
+    MessageDigest digest = Hash.newDigest();
+    ByteBuffer buffer = FileContentIo.threadBuffer();
+    try (SeekableByteChannel from =
+        in.newByteChannel(
+            file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
+      while (from.position() <= TreeRules.MAX_FILE_BYTES && from.read(buffer.clear()) > 0) {
+        digest.update(buffer.flip());
+        throttle.yieldIfBusy();
+      }
+    }
+    TreeEntry entry = entry(Type.FILE, file, path, stat, FileContentIo.finishHash(digest), null);
+    if (PosixAcls.hasAccessAcl(file)) {
+      found.withheld.put(path, Cause.ACL);
+    } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
+      found.withheld.put(path, Cause.OPEN);
+    } else if (stat.isOlderThanClockTick(nowMs)) {
+      cache.put(path, new CachedEntry(stat, entry));
+    }
+    found.add(entry, stat);
+  }
+
+  private TreeEntry entry(
+      Type type,
+      Path file,
+      String path,
+      FileStat stat,
+      @Nullable Hash hash,
+      @Nullable String target)
+      throws IOException {
+    boolean isFile = type == Type.FILE;
+    return new TreeEntry(
+        path,
+        type,
+        type == Type.LINK ? 0777 : stat.permissions(),
+        principalName(users, "owner", stat.uid(), file),
+        principalName(groups, "group", stat.gid(), file),
+        isFile ? stat.modifiedMs() : 0,
+        isFile ? stat.size() : 0,
+        hash,
+        target);
+  }
+
+  /** Returns the name of a user or group ID. Each ID is looked up only once per scan. */
+  private String principalName(Map<Integer, String> names, String what, int id, Path file)
+      throws IOException {
+    String name = names.get(id);
+    if (name == null) {
+      Object principal = Files.getAttribute(file, "unix:" + what, LinkOption.NOFOLLOW_LINKS);
+      name = ((Principal) principal).getName();
+      names.put(id, name);
+    }
+    return name;
+  }
+
+  /**
+   * Checks that the JVM's locale can encode all paths and link targets of a manifest.
+   *
+   * @throws RefusedException if a name cannot be encoded
+   */
+  static void checkNames(Manifest manifest) throws RefusedException {
+    for (TreeEntry entry : manifest.entries()) {
+      try {
+        Path unused = Path.of(entry.path(), Objects.requireNonNullElse(entry.target(), ""));
+      } catch (InvalidPathException e) {
+        throw unsafePathError(entry.path(), UNENCODABLE_NAME_MESSAGE);
+      }
+    }
+  }
+
+  private static RefusedException unsafePathError(String path, String text) {
+    return new RefusedException(Reason.UNSAFE, path + " " + text);
+  }
+}

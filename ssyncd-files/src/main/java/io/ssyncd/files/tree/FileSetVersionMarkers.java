@@ -1,0 +1,146 @@
+package io.ssyncd.files.tree;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Manages the two version marker files of a file set: {@code live} for the installed version, and
+ * {@code journal} for the version being installed. They are stored inside the directory, so a
+ * replaced disk, or one emptied while the daemon was stopped, has no version. While the daemon
+ * runs, the in-memory marker overrides the file: {@code rsync --delete} may remove the file, and
+ * replacing the directory may bring an old one, but both count as edits. Not thread-safe.
+ */
+final class FileSetVersionMarkers {
+  private final Path root;
+  private final Path liveFile;
+  private final Path journalFile;
+  private final DiskWriteObserver steps;
+  private FileSetVersionMarker live = FileSetVersionMarker.NONE;
+  private @Nullable FileStat liveStat;
+  private @Nullable Object lastMountId;
+
+  /**
+   * The device and inode of the directory at the last check. The mount table is read again only
+   * when they change.
+   */
+  private Map<String, Object> lastDirectoryId = Map.of();
+
+  private String cachedMountId = "";
+
+  FileSetVersionMarkers(Path root, Path metadataDirectory, DiskWriteObserver steps) {
+    this.root = root;
+    this.liveFile = metadataDirectory.resolve("live");
+    this.journalFile = metadataDirectory.resolve("journal");
+    this.steps = steps;
+  }
+
+  /**
+   * Returns the marker of the installed version, and reads it again if another disk has been
+   * mounted. If the directory is missing, returns the last known marker.
+   */
+  FileSetVersionMarker live() throws IOException {
+    Object now = currentMountId();
+    boolean same = now == null || now.equals(lastMountId);
+    if (!same || live.version() == 0 && hasLiveFileChanged()) {
+      liveStat = stat();
+      live =
+          liveStat == null
+              ? FileSetVersionMarker.NONE
+              : FileSetVersionMarker.read(liveFile).orElse(FileSetVersionMarker.NONE);
+      lastMountId = now;
+    }
+    return live;
+  }
+
+  /**
+   * Identifies the mount that contains the directory, or returns null if the directory is missing.
+   * The device number alone would not reveal a bind mount from the same device.
+   */
+  private @Nullable Object currentMountId() throws IOException {
+    try {
+      Map<String, Object> now = Files.readAttributes(root, "unix:dev,ino");
+      if (!now.equals(lastDirectoryId)) {
+        cachedMountId = now.get("dev") + " " + FileSetMountTable.mountRootsAbove(root.toRealPath());
+        lastDirectoryId = now;
+      }
+      return cachedMountId;
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  private @Nullable FileStat stat() throws IOException {
+    try {
+      return FileStat.of(liveFile);
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  private boolean hasLiveFileChanged() throws IOException {
+    return !Objects.equals(stat(), liveStat);
+  }
+
+  /**
+   * Returns whether the marker file was deleted or replaced while the file set's directory still
+   * exists.
+   */
+  boolean isLiveMarkerLost() throws IOException {
+    return live().version() != 0 && hasLiveFileChanged() && Files.isDirectory(root);
+  }
+
+  /** Rewrites the marker file of the installed version from memory. */
+  void restoreLiveMarker() throws IOException {
+    write(live);
+  }
+
+  private void write(FileSetVersionMarker next) throws IOException {
+    next.write(liveFile, steps);
+    live = next;
+    liveStat = stat();
+    lastMountId = currentMountId();
+  }
+
+  /**
+   * Returns whether a version switch has started but not finished. The directory then matches no
+   * version.
+   */
+  boolean isSwitchInProgress() {
+    return Files.exists(journalFile);
+  }
+
+  /**
+   * Returns the target of an unfinished version switch, if any. The target may equal the installed
+   * version.
+   */
+  Optional<FileSetVersionMarker> journal() throws IOException {
+    if (!Files.exists(journalFile)) {
+      return Optional.empty();
+    }
+    Optional<FileSetVersionMarker> journal = FileSetVersionMarker.read(journalFile);
+    if (journal.isEmpty()) {
+      // The journal is damaged, so the directory's state is unknown. Treat it as having no version,
+      // which prevents publishing.
+      Files.deleteIfExists(liveFile);
+      live = FileSetVersionMarker.NONE;
+      Files.delete(journalFile);
+    }
+    return journal;
+  }
+
+  void beginSwitch(FileSetVersionMarker next) throws IOException {
+    next.write(journalFile, steps);
+  }
+
+  void finishSwitch(FileSetVersionMarker next) throws IOException {
+    write(next);
+    steps.beforeWrite("end the journal");
+    Files.deleteIfExists(journalFile);
+  }
+}

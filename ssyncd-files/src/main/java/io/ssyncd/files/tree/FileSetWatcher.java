@@ -1,0 +1,372 @@
+package io.ssyncd.files.tree;
+
+import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_DELETE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
+import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
+
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.ClosedWatchServiceException;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.nio.file.WatchEvent;
+import java.nio.file.WatchKey;
+import java.nio.file.WatchService;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides when a file set's directory must be scanned. inotify events can be lost, so scans are
+ * also due periodically. Used by one thread, except for {@link #isFullyWatched} and {@link
+ * #overflows}.
+ */
+final class FileSetWatcher implements Closeable {
+  private static final Logger log = LoggerFactory.getLogger(FileSetWatcher.class);
+
+  private static final Duration WATCHED_SCAN_INTERVAL = Duration.ofSeconds(60);
+  private static final Duration UNWATCHED_SCAN_INTERVAL = Duration.ofSeconds(10);
+
+  private static final Duration EVENT_PAUSE = Duration.ofMillis(50);
+
+  private final Path root;
+  private final FileSetExcludeRules excludes;
+  private final Duration settle;
+  private final LongSupplier nanoClock;
+  private final @Nullable WatchService service;
+  private final Queue<WatchKey> signalledKeys = new ConcurrentLinkedQueue<>();
+  private Set<WatchKey> keys = new HashSet<>();
+  private @Nullable Object directoryKey;
+  private volatile boolean complete;
+  private boolean changed = true;
+  private long changedNanos;
+  private long scannedNanos;
+  private final Backoff scanDelay;
+  private final EditDebouncer debouncer;
+
+  /**
+   * Whether a continuously changing path has changed since the last scan. Such a change does not
+   * trigger a scan.
+   */
+  private boolean unstablePathChanged;
+
+  /**
+   * Whether the last scan found a file that is open for writing and still delays the publication of
+   * other edits.
+   */
+  private boolean awaitsOpenFile;
+
+  private boolean scanBeganQuiet;
+  private final AtomicLong overflows = new AtomicLong();
+
+  /**
+   * Creates a watcher for a directory that need not exist yet.
+   *
+   * @param settle the quiet period that must follow a change
+   * @param nanoClock a clock like {@link System#nanoTime}
+   */
+  FileSetWatcher(Path root, FileSetExcludeRules excludes, Duration settle, LongSupplier nanoClock) {
+    this.root = root;
+    this.excludes = excludes;
+    this.settle = settle;
+    this.nanoClock = nanoClock;
+    this.scanDelay = new Backoff(settle, WATCHED_SCAN_INTERVAL, Duration.ofMillis(100));
+    this.debouncer = new EditDebouncer(settle, nanoClock);
+    this.service = open(root);
+    this.directoryKey = readDirectoryKey();
+    this.scannedNanos = nanoClock.getAsLong();
+    this.changedNanos =
+        scannedNanos - settle.toNanos(); // This makes the first scan due immediately.
+  }
+
+  private static @Nullable WatchService open(Path root) {
+    try {
+      return FileSystems.getDefault().newWatchService();
+    } catch (IOException e) {
+      log.warn(
+          "Cannot watch {} with inotify, so edits are detected only by periodic scans: {}",
+          root,
+          e.toString());
+      return null;
+    }
+  }
+
+  /**
+   * Returns whether a scan is due, because the quiet period after a change has passed or a periodic
+   * scan is needed.
+   */
+  boolean isScanDue() {
+    processEvents();
+    return dueInNanos(nanoClock.getAsLong()) <= 0;
+  }
+
+  /**
+   * Returns whether a file has changed since the last scan, or may have changed in an unwatched
+   * directory.
+   */
+  boolean mayHaveChanged() {
+    processEvents();
+    return changed || unstablePathChanged || !complete;
+  }
+
+  /**
+   * Returns whether edits may be published, because the quiet period has passed or the wait for it
+   * has timed out.
+   */
+  boolean isSettled() {
+    processEvents();
+    return debouncer.isForced() || (!awaitsOpenFile && isQuiet());
+  }
+
+  private boolean isQuiet() {
+    return nanoClock.getAsLong() - changedNanos >= settle.toNanos();
+  }
+
+  /** Whether the last scan still describes what is to be published. */
+  boolean isScanCurrent() {
+    processEvents();
+    return debouncer.isForced() || (!changed && complete);
+  }
+
+  EditDebouncer debouncer() {
+    return debouncer;
+  }
+
+  /** Processes the pending inotify events. */
+  void processEvents() {
+    processEventsDuringScan();
+    if (!changed && isQuiet()) {
+      debouncer.endHold();
+    }
+  }
+
+  /**
+   * Processes the pending inotify events without ending the wait for a quiet directory, because the
+   * running scan may still find an open file.
+   */
+  void processEventsDuringScan() {
+    if (drainEvents()) {
+      markChanged();
+      scanDelay.reset();
+    }
+  }
+
+  private long dueInNanos(long now) {
+    long periodic =
+        (complete ? WATCHED_SCAN_INTERVAL : UNWATCHED_SCAN_INTERVAL).toNanos()
+            - (now - scannedNanos);
+    long anyway = Math.min(periodic, debouncer.dueInNanos(now));
+    return changed
+        ? Math.min(anyway, scanDelay.current().toNanos() - (now - changedNanos))
+        : anyway;
+  }
+
+  /**
+   * Returns the milliseconds until the next scan is due, assuming that no further event arrives.
+   */
+  long dueInMs() {
+    return Math.max(
+        0, Duration.ofNanos(dueInNanos(nanoClock.getAsLong())).plusNanos(999_999).toMillis());
+  }
+
+  /** Starts a background thread that runs the callback whenever inotify events are pending. */
+  void onChange(Runnable listener) {
+    WatchService from = service;
+    if (from != null) {
+      Threads.startDaemon("files-watch", () -> listen(from, listener));
+    }
+  }
+
+  private void listen(WatchService from, Runnable listener) {
+    try {
+      while (true) {
+        signalledKeys.add(from.take());
+        listener.run();
+        Thread.sleep(
+            EVENT_PAUSE
+                .toMillis()); // Limit the callback rate, because a program may write continuously.
+      }
+    } catch (ClosedWatchServiceException | InterruptedException e) {
+      log.debug("Stopped watching {} for changes.", root, e);
+    }
+  }
+
+  /**
+   * Returns the directory's device and inode, or null if it is missing. No event reports that
+   * another directory has replaced it.
+   */
+  private @Nullable Object readDirectoryKey() {
+    try {
+      return Files.readAttributes(root, BasicFileAttributes.class).fileKey();
+    } catch (IOException e) {
+      return null; // The next scan reports the missing directory.
+    }
+  }
+
+  /** Consumes the pending inotify events, and returns whether any of them requires a scan. */
+  private boolean drainEvents() {
+    Object now = readDirectoryKey();
+    boolean any = !Objects.equals(now, directoryKey);
+    directoryKey = now;
+    for (WatchKey key = poll(); key != null; key = poll()) {
+      for (WatchEvent<?> event : key.pollEvents()) {
+        if (event.kind() == OVERFLOW) {
+          long unused = overflows.incrementAndGet();
+          debouncer.recordLostEvents();
+          any = true;
+        } else {
+          any |= recordChange(((Path) key.watchable()).resolve((Path) event.context()));
+        }
+      }
+      if (!key.reset()) { // The watched directory was deleted.
+        any |= keys.remove(key);
+      }
+    }
+    return any;
+  }
+
+  private @Nullable WatchKey poll() {
+    WatchKey first = signalledKeys.poll();
+    return first != null || service == null ? first : service.poll();
+  }
+
+  /**
+   * Records a change, and returns whether it restarts the quiet period. Changes to excluded or
+   * continuously changing files do not.
+   */
+  private boolean recordChange(Path file) {
+    String path = root.relativize(file).toString();
+    if (file.endsWith(TreeRules.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
+      return false;
+    }
+    boolean delays = debouncer.recordChange(path);
+    unstablePathChanged |= !delays;
+    return delays;
+  }
+
+  /** Called when a scan starts. Later changes count towards the next scan. */
+  void onScanStart() {
+    processEvents();
+    scanBeganQuiet = isQuiet();
+    debouncer.onScanStart(scanBeganQuiet);
+    // A scan that skips changing files must be repeated once they stop changing.
+    changed = debouncer.isContinuouslyChanging() && !scanBeganQuiet;
+    unstablePathChanged = false;
+    scannedNanos = nanoClock.getAsLong();
+  }
+
+  /**
+   * Watches exactly the given directories. Adding a watch schedules another scan, because earlier
+   * changes in that directory produced no events.
+   */
+  void watchDirectories(Collection<String> directories) {
+    if (service == null) {
+      return;
+    }
+    Set<WatchKey> next = new HashSet<>();
+    boolean all = true;
+    try {
+      for (String each : directories) {
+        watch(service, root.resolve(each), next);
+      }
+    } catch (IOException e) {
+      all = false;
+      if (complete || keys.isEmpty()) {
+        log.warn(
+            "Cannot watch all directories below {} with inotify, so they are scanned more often:"
+                + " {}",
+            root,
+            e.toString());
+      }
+    }
+    if (!keys.containsAll(next)) {
+      markChanged();
+    }
+    keys.removeAll(next);
+    keys.forEach(WatchKey::cancel);
+    keys = next;
+    complete = all;
+  }
+
+  private void watch(WatchService by, Path directory, Set<WatchKey> to) throws IOException {
+    try {
+      // Registering an already watched directory returns its existing key.
+      to.add(directory.register(by, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
+    } catch (NoSuchFileException | NotDirectoryException e) {
+      markChanged(); // The directory was deleted after the scan, which counts as a change.
+    }
+  }
+
+  private void markChanged() {
+    changed = true;
+    changedNanos = nanoClock.getAsLong();
+    debouncer.startHold();
+  }
+
+  /**
+   * Called when a scan ends.
+   *
+   * @param succeeded false if the scan failed; it is then retried with exponential backoff
+   */
+  void onScanEnd(boolean succeeded) {
+    awaitsOpenFile = false;
+    if (succeeded) {
+      scanDelay.reset();
+    } else {
+      backOff();
+    }
+    if (!succeeded || (scanBeganQuiet && !changed)) {
+      debouncer.endHold();
+    }
+  }
+
+  /**
+   * Called when a scan ends with a file still open for writing. Schedules another scan, because no
+   * event reports that a file was closed.
+   */
+  void onScanEndWithOpenFile() {
+    awaitsOpenFile = true;
+    backOff();
+  }
+
+  private void backOff() {
+    markChanged();
+    scanDelay.increase();
+  }
+
+  boolean isFullyWatched() {
+    return complete;
+  }
+
+  long overflowCount() {
+    return overflows.get();
+  }
+
+  @Override
+  public void close() {
+    try {
+      if (service != null) {
+        service.close();
+      }
+    } catch (IOException e) {
+      log.warn("Cannot close the inotify watch on {}: {}", root, e.toString());
+    }
+  }
+}

@@ -1,0 +1,295 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.EditHistory;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.ThreeWayMerge;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Switches the live directory to a version under the protection of a journal, so that an
+ * interrupted switch is completed after a crash.
+ */
+final class JournaledTreeSwitcher {
+  private static final Logger log = LoggerFactory.getLogger(JournaledTreeSwitcher.class);
+
+  private static final FileAttribute<?> OWNER_ONLY_PERMISSIONS =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+
+  private final FileSet set;
+  private final Path metadataDirectory;
+  private final FileSetScanner reader;
+  private final DiskBlobStore blobs;
+  private final FileSetVersionMarkers markers;
+  private final ConflictCopies conflictCopies;
+  private final DiskWriteObserver steps;
+  private final Path planFile;
+  private final EditHistory history = new EditHistory();
+
+  JournaledTreeSwitcher(
+      FileSet set,
+      Path metadataDirectory,
+      FileSetScanner reader,
+      DiskBlobStore blobs,
+      FileSetVersionMarkers markers,
+      ConflictCopies conflictCopies,
+      DiskWriteObserver steps) {
+    this.set = set;
+    this.metadataDirectory = metadataDirectory;
+    this.reader = reader;
+    this.blobs = blobs;
+    this.markers = markers;
+    this.conflictCopies = conflictCopies;
+    this.steps = steps;
+    this.planFile = metadataDirectory.resolve("plan");
+  }
+
+  /**
+   * Creates the private {@code .ssyncd} directory if it is missing. Never creates the file set's
+   * directory, because its disk may not be mounted.
+   */
+  void ensureMetadataDirectory() throws IOException {
+    if (!Files.isDirectory(metadataDirectory, LinkOption.NOFOLLOW_LINKS)) {
+      Path unused = Files.createDirectory(metadataDirectory, OWNER_ONLY_PERMISSIONS);
+    }
+    PosixAcls.makePrivate(set.path(), TreeRules.METADATA_DIRECTORY);
+    // If the file set is a git checkout, "git add" and "git clean" must not touch the conflict
+    // copies.
+    Path ignore = metadataDirectory.resolve(".gitignore");
+    if (!Files.exists(ignore, LinkOption.NOFOLLOW_LINKS)) {
+      OwnFiles.write(ignore, "*\n");
+    }
+  }
+
+  /** Records the local edits that a scan found, unless a version switch is in progress. */
+  void recordLocalEdits(FileSetScanResult found) throws IOException {
+    if (!markers.isSwitchInProgress()) {
+      history.observe(markers.live().manifest().byPath(), found.entries);
+    }
+  }
+
+  /**
+   * Switches the live directory from any state to a version.
+   *
+   * @param found a recent scan, or null to scan now. The switch checks each file again before
+   *     replacing or deleting it; newer edits of other files are kept
+   * @return whether any local edit was saved as a conflict copy
+   */
+  boolean switchTo(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult found)
+      throws IOException {
+    FileSetVersionMarker held = markers.live();
+    FileSetVersionMarker unfinished = markers.journal().orElse(null);
+    FileSetVersionMarker target =
+        new FileSetVersionMarker(requested.version(), held.abandoned(), next);
+    FileSetScanResult live = found == null ? scan(target) : found;
+    recordLocalEdits(live);
+    Cause cause = requested.cause();
+    if (cause.keepsNonConflictingEdits()) {
+      if (held.version() == 0) {
+        cause = Cause.FIRST_VERSION;
+      } else if (unfinished != null) {
+        cause =
+            Cause.INTERRUPTED; // Do not merge, because the files of the interrupted switch would be
+        // mistaken for local
+        // edits.
+      } else if (isEmptied(held, live)) {
+        cause = Cause.EMPTIED;
+      }
+    }
+    SwitchPlan plan = new SwitchPlan(target.version(), cause, requested.preserveBase());
+    ensureMetadataDirectory();
+    steps.beforeWrite("write plan");
+    plan.write(planFile);
+    markers.beginSwitch(target);
+    return executeSwitch(
+        target, plan, unfinished == null ? Manifest.EMPTY : unfinished.manifest(), live);
+  }
+
+  /** Returns whether so many files are missing that their deletion must not be kept as an edit. */
+  private boolean isEmptied(FileSetVersionMarker held, FileSetScanResult live) {
+    try {
+      FileContentCollector.rejectMassDeletion(
+          reader.selectedEntries(held.manifest()), Manifest.of(live.entries.values()));
+      return false;
+    } catch (RefusedException e) {
+      return true;
+    }
+  }
+
+  private FileSetScanResult scan(FileSetVersionMarker next) throws IOException {
+    try {
+      return reader.scan(ScanDepth.CHANGED_FILES, next.abandoned());
+    } catch (RefusedException e) {
+      throw new IOException(e.getMessage(), e); // The file set's directory is missing.
+    }
+  }
+
+  /** Restores a lost version marker, and completes a switch that was interrupted. */
+  void recoverInterruptedSwitch() throws IOException {
+    if (markers.isLiveMarkerLost()) {
+      ensureMetadataDirectory();
+      markers.restoreLiveMarker();
+      conflictCopies.sync();
+    }
+    FileSetVersionMarker target = markers.journal().orElse(null);
+    if (target != null) {
+      log.info(
+          "File set {}: completing the interrupted installation of version {}.",
+          set.name(),
+          target.version());
+      SwitchPlan plan = SwitchPlan.read(planFile, target.version());
+      boolean unused = executeSwitch(target, plan, Manifest.EMPTY, scan(target));
+    }
+  }
+
+  private boolean executeSwitch(
+      FileSetVersionMarker next, SwitchPlan plan, Manifest unfinished, FileSetScanResult live)
+      throws IOException {
+    FileSetVersionMarker held = markers.live();
+    Manifest selected = reader.selectedEntries(next.manifest());
+    Map<String, TreeEntry> incoming = selected.byPath();
+    Manifest merged =
+        plan.cause().keepsNonConflictingEdits()
+            ? ThreeWayMerge.mergeTrees(held.manifest().byPath(), live.entries, incoming, history)
+            : selected;
+    LiveDirectoryUpdate.Manifests trees =
+        new LiveDirectoryUpdate.Manifests(held, unfinished, selected, merged);
+    StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, steps);
+    ReplacedFileGuard outgoing =
+        new ReplacedFileGuard(set.path(), conflictCopies, steps, held.version(), next.version());
+    reportUndone(plan, trees, live);
+    LiveDirectoryUpdate update;
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), steps);
+        SecureDirectoryTree metadataTree = new SecureDirectoryTree(metadataDirectory, steps)) {
+      update =
+          new LiveDirectoryUpdate(
+              set.path(), live, plan, trees, staged, conflictCopies, outgoing, tree, metadataTree);
+      update.run();
+    }
+    NativeFiles.syncFileSystem(metadataDirectory);
+    markers.finishSwitch(
+        new FileSetVersionMarker(next.version(), update.abandonedDirectories(), next.manifest()));
+    history.observe(incoming, merged.byPath());
+    Files.deleteIfExists(planFile);
+    staged.delete();
+    conflictCopies.prune(set.keep());
+    return update.hasSavedConflictCopies();
+  }
+
+  /**
+   * Records the local deletions, owner changes and mode changes that a switch will undo, before the
+   * switch changes any file.
+   */
+  private void reportUndone(
+      SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
+      throws IOException {
+    long held = trees.base().version();
+    // The member that published a first version did have that version's files, although its
+    // directory has no version marker.
+    boolean authored = held == 0 && plan.preserveBase();
+    Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
+    Map<String, TreeEntry> merged = trees.merged().byPath();
+    Map<String, TreeEntry> unfinished = trees.unfinished().byPath();
+    Map<String, String> local = UndoneChanges.find(base, live.entries, merged);
+    local.keySet().removeIf(path -> PublishableTree.isAtOrBelow(live.unsupported, path));
+    if (!unfinished.isEmpty()) {
+      local
+          .entrySet()
+          .removeIf(
+              each -> each.getValue().equals(UndoneChanges.state(unfinished.get(each.getKey()))));
+    }
+    if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
+      // The operator explicitly requested these files, so restoring a deleted file is not a
+      // conflict.
+      local.values().removeIf(UndoneChanges.DELETED::equals);
+    }
+    Cause cause = plan.cause().keepsNonConflictingEdits() ? Cause.CONFLICT : plan.cause();
+    conflictCopies.reportUndone(local, cause, held, plan.version());
+    if (plan.version() > held) {
+      Map<String, String> remote = UndoneChanges.find(base, trees.incoming().byPath(), merged);
+      // Skip paths that were also deleted locally and then created again, because the new file
+      // supersedes the remote deletion.
+      remote.keySet().removeIf(history::wasDeleted);
+      conflictCopies.reportUndone(remote, Cause.EDITED_HERE, held, plan.version());
+    }
+    conflictCopies.sync();
+  }
+
+  /** See {@link io.ssyncd.files.LocalTree#preserveRolledBack}. */
+  void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
+    FileSetVersionMarker held = markers.live();
+    Map<String, TreeEntry> live = scan(held).entries;
+    Map<String, TreeEntry> base = reader.selectedEntries(before).byPath();
+    Map<String, TreeEntry> edited = reader.selectedEntries(rolledBack).byPath();
+    ensureMetadataDirectory();
+    conflictCopies.reportUndone(
+        UndoneChanges.find(base, edited, live), Cause.ROLLED_BACK, version, held.version());
+    Set<String> preserved = conflictCopies.preservedPaths(edited);
+    StagedTree staged = new StagedTree(metadataDirectory, version, blobs, steps);
+    Path made = metadataDirectory.resolve(StagedTree.SINGLE_ENTRY_NAME);
+    try {
+      for (TreeEntry entry : edited.values()) {
+        String path = entry.path();
+        if (entry.type() != TreeEntry.Type.DIRECTORY
+            && !ThreeWayMerge.sameContent(entry, base.get(path))
+            && !ThreeWayMerge.sameContent(entry, live.get(path))
+            && !preserved.contains(path)) {
+          if (entry.type() == TreeEntry.Type.FILE
+              && !blobs.has(Objects.requireNonNull(entry.hash()))) {
+            log.warn(
+                "File set {}: cannot save {} from version {} as a conflict copy, because its stored"
+                    + " content is missing.",
+                set.name(),
+                path,
+                version);
+            continue;
+          }
+          staged.createEntry(entry);
+          conflictCopies.preserveByLink(made, path, Cause.ROLLED_BACK, version, held.version());
+          Files.delete(made);
+        }
+      }
+    } finally {
+      conflictCopies.sync();
+    }
+  }
+
+  /**
+   * Marks a version that was published from the live directory as installed. Modification times are
+   * truncated to milliseconds, to match those on the other members.
+   */
+  void markInstalled(long version, Manifest ours, @Nullable FileSetScanResult found)
+      throws IOException {
+    FileSetVersionMarker next = new FileSetVersionMarker(version, markers.live().abandoned(), ours);
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), steps)) {
+      FileSetScanResult live = found == null ? scan(next) : found;
+      for (TreeEntry entry : ours.entries()) {
+        FileStat stat = live.stats.get(entry.path());
+        if (stat != null && entry.equals(live.entries.get(entry.path()))) {
+          tree.setModifiedTime(entry, stat);
+        }
+      }
+    }
+    ensureMetadataDirectory();
+    markers.finishSwitch(next);
+    new StagedTree(metadataDirectory, version, blobs, steps).delete();
+  }
+}

@@ -1,0 +1,375 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ThreeWayMerge;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
+import java.io.IOException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Updates the live directory from any state to a given version. Each file is replaced by a rename,
+ * so readers see either the old or the new file. The update only compares the actual with the
+ * wanted state, so it can be repeated after a crash. Use each instance once, on one thread.
+ */
+final class LiveDirectoryUpdate {
+  private final Path root;
+  private final FileSetScanResult live;
+  private final Map<String, TreeEntry> wanted;
+  private final Map<String, TreeEntry> incoming;
+  private final Map<String, TreeEntry> base;
+  private final Map<String, TreeEntry> unfinished;
+  private final SwitchPlan plan;
+  private final long baseVersion;
+  private final long version;
+  private final StagedTree staged;
+  private final ConflictCopies conflictCopies;
+  private final ReplacedFileGuard outgoing;
+  private final SecureDirectoryTree tree;
+  private final SecureDirectoryTree metadataTree;
+  private final Set<String> abandoned = new TreeSet<>();
+  private final Set<String> movedWithDirectory = new HashSet<>();
+
+  /**
+   * The directories whose permissions become wider. They are changed last, after the old files that
+   * they protected are gone.
+   */
+  private final List<TreeEntry> directoriesGainingPermissions = new ArrayList<>();
+
+  private boolean savedConflictCopy;
+
+  /**
+   * The manifests that a version switch compares.
+   *
+   * @param base the previously installed version
+   * @param unfinished the target of an earlier switch that could not be completed, or empty
+   * @param incoming the version to install
+   * @param merged the incoming version plus the local edits that are kept
+   */
+  record Manifests(
+      FileSetVersionMarker base, Manifest unfinished, Manifest incoming, Manifest merged) {}
+
+  /**
+   * Creates the update without changing the disk.
+   *
+   * @param root the path of the live directory
+   * @param live the scan of the live directory
+   * @param tree the opened live directory
+   * @param metadataTree the opened {@code .ssyncd} directory, which contains the staged version
+   */
+  LiveDirectoryUpdate(
+      Path root,
+      FileSetScanResult live,
+      SwitchPlan plan,
+      Manifests trees,
+      StagedTree staged,
+      ConflictCopies conflictCopies,
+      ReplacedFileGuard outgoing,
+      SecureDirectoryTree tree,
+      SecureDirectoryTree metadataTree) {
+    this.root = root;
+    this.live = live;
+    this.plan = plan;
+    this.wanted = trees.merged().byPath();
+    this.incoming = trees.incoming().byPath();
+    this.base = trees.base().manifest().byPath();
+    this.unfinished = trees.unfinished().byPath();
+    this.baseVersion = trees.base().version();
+    this.version = plan.version();
+    this.staged = staged;
+    this.conflictCopies = conflictCopies;
+    this.outgoing = outgoing;
+    this.tree = tree;
+    this.metadataTree = metadataTree;
+  }
+
+  /**
+   * Performs the update. New files are installed before old ones are deleted, because the old
+   * configuration may still refer to the old files.
+   */
+  void run() throws IOException {
+    NavigableSet<String> existingPaths =
+        new TreeSet<>(
+            Collections.reverseOrder()); // The reverse order puts a directory's contents before the
+    // directory itself.
+    existingPaths.addAll(live.entries.keySet());
+    existingPaths.addAll(live.unsupported);
+    existingPaths.addAll(live.abandoned);
+    outgoing.recover(List.of(base, incoming, unfinished, wanted));
+    preserveKnownEdits(existingPaths);
+    for (String path : List.copyOf(existingPaths)) {
+      if (hasTypeConflict(path)) {
+        remove(path, IfNotEmpty.PRESERVE);
+        existingPaths.remove(path);
+      }
+    }
+    for (TreeEntry entry : wanted.values()) {
+      if (movedWithDirectory.contains(entry.path())) {
+        continue;
+      }
+      if (entry.type() == Type.DIRECTORY) {
+        installDirectory(entry);
+      } else {
+        installFile(entry);
+      }
+    }
+    for (String path : existingPaths) {
+      if (isUnwanted(path)) {
+        remove(path, IfNotEmpty.ABANDON);
+      }
+    }
+    for (TreeEntry directory : directoriesGainingPermissions) {
+      tree.setOwnerAndMode(directory.path(), directory);
+    }
+  }
+
+  /**
+   * Returns whether a path must be removed. A merge keeps paths that cannot be replicated, such as
+   * symbolic links that point outside the file set.
+   */
+  private boolean isUnwanted(String path) {
+    return !wanted.containsKey(path)
+        && !(plan.cause().keepsNonConflictingEdits() && live.unsupported.contains(path));
+  }
+
+  /** Saves the edits that the scan found as conflict copies, with one disk sync for all of them. */
+  private void preserveKnownEdits(Set<String> existingPaths) throws IOException {
+    for (String path : existingPaths) {
+      TreeEntry found = live.entries.get(path);
+      boolean displaced =
+          found == null
+              ? live.unsupported.contains(path) && (wanted.containsKey(path) || isUnwanted(path))
+              : !ThreeWayMerge.sameContent(found, wanted.get(path)) && !isInVersion(found);
+      FileStat current = displaced ? statOrNull(path) : null;
+      if (current != null && current.fileType() != FileStat.DIRECTORY) {
+        conflictCopies.preserveByLink(
+            root.resolve(path), path, causeFor(found), baseVersion, version);
+        savedConflictCopy = true;
+      }
+    }
+    conflictCopies.sync();
+  }
+
+  /** Returns the directories that could not be deleted because they contain ignored files. */
+  Set<String> abandonedDirectories() {
+    return abandoned;
+  }
+
+  /** Returns whether the update saved any local edit as a conflict copy. */
+  boolean hasSavedConflictCopies() {
+    return savedConflictCopy || outgoing.hasPreservedFile();
+  }
+
+  /**
+   * Returns whether the path, or its nearest wanted ancestor, is a directory where the version has
+   * a file, or the reverse.
+   */
+  private boolean hasTypeConflict(String path) throws IOException {
+    for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
+      TreeEntry next = wanted.get(at);
+      if (next != null) {
+        FileStat current = live.stats.containsKey(at) ? live.stats.get(at) : statOrNull(at);
+        return current != null
+            && (current.fileType() == FileStat.DIRECTORY) != (next.type() == Type.DIRECTORY);
+      }
+    }
+    return false;
+  }
+
+  /** What to do with a directory that cannot be deleted because it still has contents. */
+  private enum IfNotEmpty {
+    /** Moves it to a conflict copy, because the new version needs its path. */
+    PRESERVE,
+
+    /** Leaves it in place and records it as abandoned. */
+    ABANDON
+  }
+
+  private void remove(String path, IfNotEmpty ifNotEmpty) throws IOException {
+    FileStat current = statOrNull(path);
+    if (current == null) {
+      return;
+    }
+    if (current.fileType() != FileStat.DIRECTORY) {
+      preserveIfEdited(path, current);
+      outgoing.recordOriginalPath(path);
+      tree.remove(path, metadataTree);
+      outgoing.discard(path, current, live.stats.get(path));
+    } else if (live.unsupported.contains(path)) {
+      moveToConflictCopy(path);
+    } else {
+      try {
+        tree.deleteDirectory(path);
+      } catch (DirectoryNotEmptyException e) {
+        if (ifNotEmpty == IfNotEmpty.PRESERVE) {
+          moveToConflictCopy(path);
+        } else {
+          abandoned.add(path);
+        }
+      }
+    }
+  }
+
+  private void moveToConflictCopy(String path) throws IOException {
+    tree.closeSubdirectories();
+    conflictCopies.preserveByMove(root.resolve(path), path, causeFor(null), baseVersion, version);
+    savedConflictCopy = true;
+  }
+
+  private void installDirectory(TreeEntry entry) throws IOException {
+    if (statOrNull(entry.path()) == null) {
+      if (!wasCompleteAtScan(
+          entry)) { // A directory that was already correct at the scan has been deleted since, and
+        // that deletion
+        // is kept as an edit.
+        installNewDirectory(entry);
+      }
+    } else if (!entry.equalsIgnoringTime(live.entries.get(entry.path()))) {
+      if ((entry.mode() & ~FileStat.of(root.resolve(entry.path())).permissions()) == 0) {
+        tree.setOwnerAndMode(entry.path(), entry);
+      } else {
+        boolean unused = tree.restrictPermissions(entry.path(), entry);
+        directoriesGainingPermissions.add(entry);
+      }
+    }
+  }
+
+  /**
+   * Returns whether the scan found a directory and all of its wanted contents in their target
+   * state.
+   */
+  private boolean wasCompleteAtScan(TreeEntry directory) {
+    String prefix = directory.path() + "/";
+    return directory.equalsIgnoringTime(live.entries.get(directory.path()))
+        && wanted.values().stream()
+            .filter(each -> each.path().startsWith(prefix))
+            .allMatch(each -> each.equalsIgnoringTime(live.entries.get(each.path())));
+  }
+
+  /** Installs a new directory together with its staged contents by a single rename. */
+  private void installNewDirectory(TreeEntry entry) throws IOException {
+    List<TreeEntry> all = staged.listSubtree(entry, wanted);
+    if (all.isEmpty()) {
+      staged.createEntry(entry);
+      tree.moveFrom(metadataTree, StagedTree.SINGLE_ENTRY_NAME, entry.path());
+      return;
+    }
+    for (TreeEntry each : all) {
+      movedWithDirectory.add(each.path());
+      if (each.type() == Type.DIRECTORY) {
+        metadataTree.setOwnerAndMode(version + "/" + each.path(), each);
+      }
+    }
+    tree.moveFrom(metadataTree, version + "/" + entry.path(), entry.path());
+  }
+
+  private void installFile(TreeEntry entry) throws IOException {
+    String path = entry.path();
+    FileStat seen = live.stats.get(path);
+    TreeEntry found = live.entries.get(path);
+    TreeEntry sent = incoming.get(path);
+    if (seen != null && entry.equalsIgnoringTime(found)) {
+      if (entry.equalsIgnoringTime(sent)) {
+        tree.setModifiedTime(
+            entry, seen); // An edit made since the scan is newer than the version, so it is kept.
+      }
+      return;
+    }
+    if (!ThreeWayMerge.sameContent(
+        entry, sent)) { // The local content is kept; only the version's owner and mode are applied.
+      tree.setFileAccess(entry);
+      return;
+    }
+    FileStat current = statOrNull(path);
+    String source = version + "/" + path;
+    // Create the file now if it was not staged, as after a local edit since staging, or if it keeps
+    // a local owner or mode.
+    if (!staged.has(path) || !entry.equalsIgnoringTime(sent)) {
+      staged.createEntry(entry);
+      source = StagedTree.SINGLE_ENTRY_NAME;
+      current =
+          statOrNull(
+              path); // Read the attributes again, because the live file may have changed while the
+      // new one was
+      // written.
+    }
+    if (current != null) {
+      preserveIfEdited(path, current);
+    } else if (found != null
+        && found.type()
+            == entry
+                .type()) { // The file was deleted after the scan, so report that the switch undoes
+      // the deletion.
+      conflictCopies.reportUndone(
+          Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
+      conflictCopies.sync();
+    }
+    outgoing.recordOriginalPath(path);
+    tree.replace(metadataTree, source, path);
+    outgoing.discard(path, current, seen);
+  }
+
+  /**
+   * Saves a conflict copy if the file's content is in no known version, has changed since the scan,
+   * or is open for writing.
+   */
+  private void preserveIfEdited(String path, FileStat current) throws IOException {
+    TreeEntry found = live.entries.get(path);
+    boolean edited = found == null || !isInVersion(found);
+    if (edited
+        || !current.equals(live.stats.get(path))
+        || (current.fileType() == FileStat.FILE
+            && NativeFiles.isBeingWritten(root.resolve(path)))) {
+      conflictCopies.preserveByLink(
+          root.resolve(path),
+          path,
+          edited ? causeFor(found) : Cause.BEING_WRITTEN,
+          baseVersion,
+          version);
+      conflictCopies.sync();
+      savedConflictCopy = true;
+    }
+  }
+
+  private boolean isInVersion(TreeEntry found) {
+    String path = found.path();
+    return ThreeWayMerge.sameContent(found, incoming.get(path))
+        || (!plan.preserveBase()
+            && (ThreeWayMerge.sameContent(found, base.get(path))
+                || ThreeWayMerge.sameContent(found, unfinished.get(path))));
+  }
+
+  /**
+   * Returns the cause to record for a conflict copy. During a rollback, an edit that was not part
+   * of the rolled-back version counts as an ordinary conflict.
+   */
+  private Cause causeFor(@Nullable TreeEntry found) {
+    return plan.cause() == Cause.ROLLED_BACK
+            && (found == null || !ThreeWayMerge.sameContent(found, base.get(found.path())))
+        ? Cause.CONFLICT
+        : plan.cause();
+  }
+
+  /** Returns the current attributes of a path, or null if it does not exist. */
+  private @Nullable FileStat statOrNull(String path) throws IOException {
+    try {
+      return FileStat.of(root.resolve(path));
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+}

@@ -1,0 +1,81 @@
+package io.ssyncd.files.tree;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Prevents POSIX ACLs from widening permissions. The group bits of a file with an ACL are the ACL's
+ * mask (see acl(5)), so the same mode without the ACL would grant the group more access. Versions
+ * contain no ACLs. A file with an ACL is therefore not published, and keeps its ACL when a version
+ * replaces it.
+ */
+final class PosixAcls {
+  static final String ACCESS = "system.posix_acl_access";
+  static final String DEFAULT = "system.posix_acl_default";
+
+  // The attribute is little-endian: version u32, then tag u16 | permissions u16 | id u32 for each
+  // entry. See linux/posix_acl_xattr.h and linux/posix_acl.h.
+  private static final int HEADER_BYTES = 4;
+  private static final int ENTRY_BYTES = 8;
+  private static final short OWNER = 0x01;
+  private static final short OWNING_GROUP = 0x04;
+  private static final short OTHERS = 0x20;
+
+  private static final int PRIVATE = 0700;
+
+  private PosixAcls() {}
+
+  /**
+   * Returns whether a file has an access ACL. The kernel does not store an ACL that is equivalent
+   * to the file mode.
+   */
+  static boolean hasAccessAcl(Path file) throws IOException {
+    return NativeFiles.getAttribute(file, ACCESS).length > 0;
+  }
+
+  /**
+   * Gives {@code to} the ACL of {@code from}. Named users and groups keep their access. The owning
+   * group and others get only what both the ACL and {@code mode} allow.
+   */
+  static void copyLimitedByMode(Path from, Path to, int mode) throws IOException {
+    ByteBuffer acl =
+        ByteBuffer.wrap(NativeFiles.getAttribute(from, ACCESS)).order(ByteOrder.LITTLE_ENDIAN);
+    for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {
+      int oldPermissions = acl.getShort(at + 2);
+      int newPermissions =
+          switch (acl.getShort(at)) {
+            case OWNER -> mode >> 6;
+            case OWNING_GROUP -> oldPermissions & (mode >> 3);
+            case OTHERS -> oldPermissions & mode;
+            default -> oldPermissions;
+          };
+      acl.putShort(at + 2, (short) (newPermissions & 7));
+    }
+    if (acl.limit() > 0) {
+      NativeFiles.setAttribute(to, ACCESS, acl.array());
+    }
+  }
+
+  /**
+   * Restricts a directory to this process's user, and removes its ACLs so that new files inherit
+   * none. The directory may have inherited an ACL, or been changed by a recursive {@code chmod},
+   * {@code chown} or {@code setfacl}.
+   */
+  static void makePrivate(Path parent, String name) throws IOException {
+    try (NativeFiles.Directory directory = NativeFiles.openDirectory(parent, name)) {
+      Path path = directory.path();
+      NativeFiles.removeAttribute(path, DEFAULT);
+      NativeFiles.removeAttribute(path, ACCESS);
+      FileStat stat = FileStat.of(path);
+      if (stat.uid() != NativeFiles.effectiveUid()) {
+        Path unused = Files.setAttribute(path, "unix:uid", NativeFiles.effectiveUid());
+      }
+      if (stat.permissions() != PRIVATE) {
+        Path unused = Files.setAttribute(path, "unix:mode", PRIVATE);
+      }
+    }
+  }
+}

@@ -1,0 +1,133 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.WithheldPath.Cause;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * The live directory as this member would publish it. A withheld (unpublishable) path, with
+ * everything below it, keeps its state from the installed version, so that it counts neither as an
+ * edit nor as a deletion.
+ */
+final class PublishableTree {
+  private final FileSetScanResult scan;
+  private final FileSetVersionMarker base;
+  private final Map<String, Cause> causes;
+  private final Manifest manifest;
+  private final List<WithheldPath> withheld = new ArrayList<>();
+
+  /**
+   * Combines a scan result with the installed version.
+   *
+   * @param changing paths to leave unpublished in addition to those that the scan withheld
+   * @throws RefusedException if the result is not a valid version
+   */
+  PublishableTree(FileSetScanResult scan, FileSetVersionMarker base, Collection<String> changing)
+      throws RefusedException {
+    this(scan, base, scan.withheld, changing);
+  }
+
+  private PublishableTree(
+      FileSetScanResult scan,
+      FileSetVersionMarker base,
+      Map<String, Cause> known,
+      Collection<String> changing)
+      throws RefusedException {
+    scan.checkPublishable();
+    this.scan = scan;
+    this.base = base;
+    this.causes = new TreeMap<>(known);
+    changing.forEach(path -> causes.putIfAbsent(path, Cause.CHANGING));
+    boolean complete = causes.isEmpty() && scan.misnamed.isEmpty();
+    this.manifest = complete ? scan.manifest() : combine(base.manifest().byPath());
+  }
+
+  private Manifest combine(Map<String, TreeEntry> before) throws RefusedException {
+    Map<String, TreeEntry> all = new HashMap<>(scan.entries);
+    all.keySet().removeIf(this::withholds);
+    // If the locale cannot decode some names, the scan cannot tell which published files it has
+    // skipped.
+    boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
+    for (TreeEntry entry : before.values()) {
+      if (withholds(entry.path())
+          || (hasUndecodableNames && !FileNameEncoding.canEncode(entry.path()))) {
+        putWithParents(entry, before, all);
+      }
+    }
+    causes.forEach(
+        (path, cause) -> {
+          TreeEntry here = scan.entries.get(path);
+          if (cause != Cause.CHANGING
+              || here == null
+              || !here.equalsIgnoringTime(before.get(path))) {
+            withheld.add(new WithheldPath(path, cause));
+          }
+        });
+    scan.misnamed.forEach((path, cause) -> withheld.add(new WithheldPath(path, cause)));
+    Manifest combined = Manifest.of(all.values());
+    TreeRules.check(combined.entries());
+    return combined;
+  }
+
+  /**
+   * Adds an entry from the installed version, together with any parent directories that were
+   * deleted or replaced locally.
+   */
+  private static void putWithParents(
+      TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
+    all.put(entry.path(), entry);
+    TreeEntry parent = before.get(TreeRules.parent(entry.path()));
+    if (parent != null) {
+      TreeEntry now = all.get(parent.path());
+      if (now == null || now.type() != Type.DIRECTORY) {
+        putWithParents(parent, before, all);
+      }
+    }
+  }
+
+  /** Returns whether a path, or a directory above it, is one of {@code paths}. */
+  static boolean isAtOrBelow(Set<String> paths, String path) {
+    for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
+      if (paths.contains(at)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns a copy that also leaves the given paths unpublished. */
+  PublishableTree withholding(Collection<String> changing) throws RefusedException {
+    return new PublishableTree(scan, base, causes, changing);
+  }
+
+  boolean withholds(String path) {
+    return isAtOrBelow(causes.keySet(), path);
+  }
+
+  long baseVersion() {
+    return base.version();
+  }
+
+  Manifest manifest() {
+    return manifest;
+  }
+
+  /**
+   * Returns the unpublished paths to report. Omits changing files that currently match their
+   * published state.
+   */
+  List<WithheldPath> withheld() {
+    return List.copyOf(withheld);
+  }
+}

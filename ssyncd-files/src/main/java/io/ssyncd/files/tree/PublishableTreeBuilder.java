@@ -1,0 +1,190 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.WithheldPath.Cause;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns scans of the live directory into the tree that this member publishes. Decides which
+ * changing files to wait for and which to leave unpublished. Used only by the file set's thread,
+ * except for {@link #withheld}.
+ */
+final class PublishableTreeBuilder {
+  private final Path root;
+  private final FileSetWatcher watch;
+  private final EditDebouncer debouncer;
+  private final FileContentCollector collector;
+  private @Nullable PublishableTree scanned;
+  private volatile List<WithheldPath> withheld = List.of();
+
+  /** Scans the live directory. */
+  @FunctionalInterface
+  interface DirectoryScan {
+    FileSetScanResult read() throws IOException, RefusedException;
+  }
+
+  /** Supplies the marker of the version that is installed in the live directory. */
+  @FunctionalInterface
+  interface InstalledVersionSupplier {
+    FileSetVersionMarker get() throws IOException;
+  }
+
+  PublishableTreeBuilder(Path root, FileSetWatcher watch, FileContentCollector collector) {
+    this.root = root;
+    this.watch = watch;
+    this.debouncer = watch.debouncer();
+    this.collector = collector;
+  }
+
+  /** Scans the live directory for automatic publication, and updates the inotify watches. */
+  PublishableTree scan(DirectoryScan directoryScan, InstalledVersionSupplier base)
+      throws IOException, RefusedException {
+    watch.onScanStart();
+    scanned = null;
+    List<WithheldPath> awaited = List.of();
+    try {
+      FileSetScanResult found = directoryScan.read();
+      watch.watchDirectories(directories(found));
+      watch.processEventsDuringScan();
+      FileSetVersionMarker live = base.get();
+      Set<String> unstablePaths = new HashSet<>(debouncer.changingPaths(found, live.manifest()));
+      PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
+      awaited = blockingOpenFiles(found, debouncer::mayWithhold);
+      List<WithheldPath> report = new ArrayList<>(snapshot.withheld());
+      report.removeAll(new HashSet<>(awaited));
+      report.stream()
+          .filter(each -> each.cause() == Cause.OPEN)
+          .forEach(each -> unstablePaths.add(each.path()));
+      debouncer.setUnstablePaths(unstablePaths);
+      withheld = List.copyOf(report);
+      scanned = snapshot;
+      return snapshot;
+    } finally {
+      if (scanned == null) {
+        withheld = List.of();
+        debouncer.setUnstablePaths(Set.of());
+      }
+      if (awaited.isEmpty()) {
+        watch.onScanEnd(scanned != null);
+      } else {
+        watch.onScanEndWithOpenFile();
+      }
+    }
+  }
+
+  private static List<String> directories(FileSetScanResult found) {
+    List<String> all = new ArrayList<>(List.of(""));
+    all.addAll(found.abandoned);
+    for (TreeEntry entry : found.entries.values()) {
+      if (entry.type() == Type.DIRECTORY) {
+        all.add(entry.path());
+      }
+    }
+    return all;
+  }
+
+  /** Returns the files that are open for writing and still delay the publication of other edits. */
+  private static List<WithheldPath> blockingOpenFiles(
+      FileSetScanResult found, Predicate<String> overdue) {
+    return found.withheld.entrySet().stream()
+        .filter(each -> each.getValue() == Cause.OPEN && !overdue.test(each.getKey()))
+        .map(each -> new WithheldPath(each.getKey(), Cause.OPEN))
+        .toList();
+  }
+
+  /** Returns the result of the last scan if it is still valid for publishing; otherwise null. */
+  @Nullable PublishableTree lastScanIfCurrent(long liveVersion) {
+    PublishableTree last = scanned;
+    return last != null && last.baseVersion() == liveVersion && watch.isScanCurrent() ? last : null;
+  }
+
+  /**
+   * Returns the directory's current state without waiting for the quiet period.
+   *
+   * @throws RefusedException if a file is open for writing and has not yet exceeded its time limit
+   */
+  PublishableTree captureNow(FileSetScanResult found, FileSetVersionMarker base)
+      throws RefusedException {
+    watch.processEvents();
+    PublishableTree snapshot =
+        new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
+    List<WithheldPath> awaited = blockingOpenFiles(found, debouncer::mayOmit);
+    if (!awaited.isEmpty()) {
+      throw WithheldPath.toException("", awaited);
+    }
+    return snapshot;
+  }
+
+  /**
+   * Copies the files into the blob store, and returns the tree without the continuously changing
+   * files that have changed since the scan.
+   *
+   * @throws RefusedException if any other file has changed since the scan
+   */
+  PublishableTree store(PublishableTree snapshot) throws IOException, RefusedException {
+    List<String> changed = collector.storeContents(root, snapshot.manifest());
+    for (String path : changed) {
+      if (!debouncer.mayOmit(path) && !snapshot.withholds(path)) {
+        throw FileContentCollector.changedWhileRead(path);
+      }
+    }
+    return changed.isEmpty() ? snapshot : snapshot.withholding(changed);
+  }
+
+  /**
+   * Copies all files into the blob store, including the unpublishable ones, and returns the
+   * manifest of what the service would read. An unpublishable file that has changed since the scan
+   * counts as unedited.
+   */
+  Manifest storeWithWithheld(
+      PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
+      throws IOException, RefusedException {
+    PublishableTree unused = store(snapshot);
+    Map<String, TreeEntry> entries = new HashMap<>(found.entries);
+    Map<String, TreeEntry> before = base.manifest().byPath();
+    for (String path : collector.storeContents(root, Manifest.of(entries.values()))) {
+      TreeEntry published = before.get(path);
+      if (published != null && published.type() == Type.FILE) {
+        entries.put(path, published);
+      } else {
+        entries.remove(path);
+      }
+    }
+    return Manifest.of(entries.values());
+  }
+
+  /** Returns whether two scans differ in a path that may still delay a reload. */
+  boolean hasEditsBetween(FileSetScanResult earlier, FileSetScanResult later) {
+    Set<String> edited = new HashSet<>(earlier.entries.keySet());
+    later.entries.forEach(
+        (path, entry) -> {
+          if (entry.equalsIgnoringTime(earlier.entries.get(path))) {
+            edited.remove(path);
+          } else {
+            edited.add(path);
+          }
+        });
+    return !edited.stream().allMatch(debouncer::mayOmit);
+  }
+
+  /**
+   * Returns the paths that the last scan left unpublished, except open files that still delay
+   * publishing.
+   */
+  List<WithheldPath> withheld() {
+    return withheld;
+  }
+}

@@ -1,0 +1,137 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Inspects the file that a version switch has just moved to {@link SecureDirectoryTree#OUTGOING}
+ * before deleting it, because a user may have written to the file after the switch last checked it.
+ * A symbolic link records the file's original path, so that crash recovery can inspect it too.
+ */
+final class ReplacedFileGuard {
+  private final Path file;
+  private final Path originalPathLink;
+  private final ConflictCopies conflictCopies;
+  private final DiskWriteObserver steps;
+  private final long base;
+  private final long version;
+  private boolean preserved;
+
+  ReplacedFileGuard(
+      Path root, ConflictCopies conflictCopies, DiskWriteObserver steps, long base, long version) {
+    this.file = root.resolve(TreeRules.METADATA_DIRECTORY).resolve(SecureDirectoryTree.OUTGOING);
+    this.originalPathLink = file.resolveSibling(SecureDirectoryTree.OUTGOING + ".path");
+    this.conflictCopies = conflictCopies;
+    this.steps = steps;
+    this.base = base;
+    this.version = version;
+  }
+
+  /** Returns whether any replaced file had to be saved as a conflict copy. */
+  boolean hasPreservedFile() {
+    return preserved;
+  }
+
+  /**
+   * Records the path that is about to be replaced or deleted. The caller must call {@link #discard}
+   * afterwards.
+   */
+  void recordOriginalPath(String path) throws IOException {
+    Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
+  }
+
+  /**
+   * Deletes the replaced file, but saves a conflict copy first if the file was written after the
+   * last check.
+   *
+   * @param lastChecked the file's attributes at that check; null if the file did not exist
+   * @param scanned the file's attributes at the scan on which the switch is based; null if the file
+   *     did not exist
+   */
+  void discard(String path, @Nullable FileStat lastChecked, @Nullable FileStat scanned)
+      throws IOException {
+    steps.beforeWrite("discard " + path);
+    if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      // Check for a writer before reading the attributes. A writer that closes the file in between
+      // has already changed the modification time.
+      boolean open = isOpenForWriting();
+      FileStat current = FileStat.of(file);
+      if (scanned != null
+          && current.fileType() == scanned.fileType()
+          && (current.mode() != scanned.mode()
+              || current.uid() != scanned.uid()
+              || current.gid() != scanned.gid())) {
+        reportLostPermissionChange(path);
+      }
+      delete(
+          path,
+          open
+              || lastChecked == null
+              || current.inode() != lastChecked.inode()
+              || current.size() != lastChecked.size()
+              || current.modifiedNanos() != lastChecked.modifiedNanos());
+    }
+    Files.deleteIfExists(originalPathLink);
+  }
+
+  /**
+   * Deletes the replaced file that an interrupted switch left behind. Saves a conflict copy first
+   * unless one of the versions has the same content.
+   */
+  void recover(List<Map<String, TreeEntry>> versions) throws IOException {
+    if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      String path =
+          Files.isSymbolicLink(originalPathLink)
+              ? Files.readSymbolicLink(originalPathLink).toString()
+              : SecureDirectoryTree.OUTGOING;
+      boolean open = isOpenForWriting();
+      boolean sameContent = false;
+      boolean sameAccess = false;
+      for (Map<String, TreeEntry> entries : versions) {
+        TreeEntry entry = entries.get(path);
+        if (entry != null && ConflictCopies.hasContent(file, entry)) {
+          sameContent = true;
+          sameAccess |= UndoneChanges.state(entry).equals(ConflictCopies.stateOf(file));
+        }
+      }
+      if (sameContent && !sameAccess) {
+        reportLostPermissionChange(path);
+      }
+      delete(path, open || !sameContent);
+    }
+    Files.deleteIfExists(originalPathLink);
+  }
+
+  private boolean isOpenForWriting() throws IOException {
+    return FileStat.of(file).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(file);
+  }
+
+  private void reportLostPermissionChange(String path) throws IOException {
+    conflictCopies.reportUndone(
+        Map.of(path, ConflictCopies.stateOf(file)), Cause.BEING_WRITTEN, base, version);
+    conflictCopies.sync();
+  }
+
+  private void delete(String path, boolean written) throws IOException {
+    if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
+      conflictCopies.preserveByMove(file, path, Cause.BEING_WRITTEN, base, version);
+      preserved = true;
+      return;
+    }
+    if (written) {
+      conflictCopies.preserveByLink(file, path, Cause.BEING_WRITTEN, base, version);
+      conflictCopies.sync();
+      preserved = true;
+    }
+    Files.delete(file);
+  }
+}

@@ -1,0 +1,239 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.TreeRules;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.Channels;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.SecureDirectoryStream;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Set;
+
+/**
+ * Modifies a directory tree without following symbolic links, by opening each directory relative to
+ * its parent. Otherwise the owner of a subdirectory could make root write anywhere. Not
+ * thread-safe.
+ */
+final class SecureDirectoryTree implements Closeable {
+  /**
+   * The name, in {@code .ssyncd}, of the file that was just replaced or removed in the live
+   * directory.
+   */
+  static final String OUTGOING = "outgoing";
+
+  private final Path root;
+  private final DiskWriteObserver steps;
+  private final FileOwnerResolver owners = new FileOwnerResolver();
+  private final Deque<Level> levels = new ArrayDeque<>();
+
+  private record Level(String path, SecureDirectoryStream<Path> stream) {}
+
+  SecureDirectoryTree(Path root, DiskWriteObserver steps) throws IOException {
+    this.root = root;
+    this.steps = steps;
+    levels.push(new Level("", open(root)));
+  }
+
+  /**
+   * Opens the top directory of a tree. Symbolic links in {@code root} itself are trusted and
+   * followed.
+   */
+  static SecureDirectoryStream<Path> open(Path root) throws IOException {
+    DirectoryStream<Path> stream = Files.newDirectoryStream(root);
+    if (stream instanceof SecureDirectoryStream<Path> secure) {
+      return secure;
+    }
+    stream.close();
+    throw new IOException(
+        root
+            + " cannot be used as a file set, because this system lacks secure directory access"
+            + " (openat)");
+  }
+
+  /** Opens the parent directory of a path. The result is valid until the next call. */
+  private SecureDirectoryStream<Path> openParent(String path) throws IOException {
+    String directory = TreeRules.parent(path);
+    while (!isAtOrBelow(levels.element().path(), directory)) {
+      levels.pop().stream().close();
+    }
+    while (!levels.element().path().equals(directory)) {
+      String here = levels.element().path();
+      int end = directory.indexOf('/', here.isEmpty() ? 0 : here.length() + 1);
+      String next = end < 0 ? directory : directory.substring(0, end);
+      levels.push(
+          new Level(
+              next,
+              levels.element().stream()
+                  .newDirectoryStream(fileName(next), LinkOption.NOFOLLOW_LINKS)));
+    }
+    return levels.element().stream();
+  }
+
+  private static boolean isAtOrBelow(String above, String path) {
+    return above.isEmpty() || path.equals(above) || path.startsWith(above + "/");
+  }
+
+  private static Path fileName(String path) {
+    return Path.of(path.substring(path.lastIndexOf('/') + 1));
+  }
+
+  InputStream read(String path) throws IOException {
+    return Channels.newInputStream(
+        openParent(path)
+            .newByteChannel(
+                fileName(path), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)));
+  }
+
+  /** Renames a directory of another tree into this one. */
+  void moveFrom(SecureDirectoryTree from, String source, String path) throws IOException {
+    steps.beforeWrite("rename " + path);
+    from.openParent(source).move(fileName(source), openParent(path), fileName(path));
+  }
+
+  /**
+   * Renames a file or symbolic link from {@code own} into this tree. If the file system can
+   * exchange files atomically, the replaced file ends up at {@link #OUTGOING} in {@code own}.
+   */
+  void replace(SecureDirectoryTree own, String source, String path) throws IOException {
+    steps.beforeWrite("rename " + path);
+    inheritLiveAcl(root.resolve(path), own.root.resolve(source));
+    // Rename the staged file first. If the exchange left the replaced file under the staged name,
+    // crash recovery would mistake it for the new version's file.
+    SecureDirectoryStream<Path> metadataStream = own.levels.getLast().stream();
+    own.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
+    String parent = TreeRules.parent(path);
+    try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
+      if (!AtomicFileExchange.exchange(
+          own.root.resolve(OUTGOING), in.path().resolve(fileName(path)))) {
+        metadataStream.move(fileName(OUTGOING), openParent(path), fileName(path));
+      }
+    }
+  }
+
+  /**
+   * Copies the live file's ACL, if any, to its staged replacement before the replacement becomes
+   * visible.
+   */
+  private static void inheritLiveAcl(Path live, Path staged) throws IOException {
+    if (Files.isRegularFile(live, LinkOption.NOFOLLOW_LINKS)
+        && PosixAcls.hasAccessAcl(live)
+        && Files.isRegularFile(staged, LinkOption.NOFOLLOW_LINKS)
+        && !PosixAcls.hasAccessAcl(staged)) {
+      PosixAcls.copyLimitedByMode(live, staged, FileStat.of(staged).permissions());
+    }
+  }
+
+  /** Moves a file or symbolic link out of this tree, to {@link #OUTGOING} in {@code own}. */
+  void remove(String path, SecureDirectoryTree own) throws IOException {
+    steps.beforeWrite("delete " + path);
+    openParent(path).move(fileName(path), own.levels.getLast().stream(), fileName(OUTGOING));
+  }
+
+  void deleteDirectory(String path) throws IOException {
+    steps.beforeWrite("rmdir " + path);
+    openParent(path).deleteDirectory(fileName(path));
+  }
+
+  /**
+   * Sets a directory's owner, group and mode from a manifest entry. No intermediate state grants
+   * more access than both the old and the new state. An existing ACL is kept.
+   */
+  void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
+    boolean hasAcl = restrictPermissions(path, directory);
+    if (hasAcl) {
+      owners.setOwner(attributeView(path), directory);
+    } else {
+      owners.setOwnerAndMode(attributeView(path), directory);
+    }
+  }
+
+  /**
+   * Removes the group and other permissions of a directory that the manifest entry does not grant.
+   *
+   * @return whether the directory has an ACL
+   */
+  boolean restrictPermissions(String path, TreeEntry directory) throws IOException {
+    steps.beforeWrite("chmod " + path);
+    try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
+      if (PosixAcls.hasAccessAcl(open.path())) {
+        PosixAcls.copyLimitedByMode(open.path(), open.path(), directory.mode());
+        return true;
+      }
+      int oldMode = FileStat.of(open.path()).permissions();
+      int commonMode = oldMode & (directory.mode() | 0700);
+      if (commonMode != oldMode) {
+        Path unused = Files.setAttribute(open.path(), "unix:mode", commonMode);
+      }
+      return false;
+    }
+  }
+
+  /**
+   * Sets the owner, group and mode of a file or symbolic link without changing its content. See
+   * {@link #setOwnerAndMode}.
+   */
+  void setFileAccess(TreeEntry entry) throws IOException {
+    steps.beforeWrite("chmod " + entry.path());
+    Path file = root.resolve(entry.path());
+    PosixFileAttributeView view = attributeView(entry.path());
+    if (entry.type() == Type.FILE && PosixAcls.hasAccessAcl(file)) {
+      try (NativeFiles.Directory parent =
+          NativeFiles.openDirectory(root, TreeRules.parent(entry.path()))) {
+        Path pinned = parent.path().resolve(fileName(entry.path()));
+        PosixAcls.copyLimitedByMode(pinned, pinned, entry.mode());
+      }
+      owners.setOwner(view, entry);
+      return;
+    }
+    if (entry.type() == Type.FILE) {
+      view.setPermissions(
+          FileOwnerResolver.permissions(entry.mode() & FileStat.of(file).permissions()));
+    }
+    owners.setOwnerAndMode(view, entry);
+  }
+
+  /**
+   * Sets a file's modification time from a manifest entry, unless the file has changed since the
+   * scan.
+   */
+  void setModifiedTime(TreeEntry entry, FileStat scanned) throws IOException {
+    if (entry.type() == Type.FILE
+        && scanned.modifiedNanos() != entry.modifiedMs() * FileStat.NANOS_PER_MS
+        && scanned.equals(FileStat.of(root.resolve(entry.path())))) {
+      steps.beforeWrite("touch " + entry.path());
+      attributeView(entry.path()).setTimes(FileTime.fromMillis(entry.modifiedMs()), null, null);
+    }
+  }
+
+  private PosixFileAttributeView attributeView(String path) throws IOException {
+    return openParent(path)
+        .getFileAttributeView(
+            fileName(path), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /**
+   * Closes all open directories except the top one. Call this before moving or replacing a
+   * subdirectory.
+   */
+  void closeSubdirectories() throws IOException {
+    while (levels.size() > 1) {
+      levels.pop().stream().close();
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    closeSubdirectories();
+    levels.element().stream().close();
+  }
+}

@@ -1,8 +1,0 @@
-package io.ssyncd.files.tree;
-
-/** Is notified before each change to the disk, so that tests can simulate a crash at that point. */
-interface Steps {
-  Steps UNHEARD = what -> {};
-
-  void next(String what);
-}

@@ -1,0 +1,94 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.log.ReplicatedLog;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class ConflictCopyReportTest {
+  private static final Path ROOT = Path.of("/srv/web");
+
+  private static ConflictCopyReport report(String path, int copies) {
+    DisplacedEdit copy =
+        new DisplacedEdit(path, ".ssyncd/aside/8/" + path, DisplacedEdit.Cause.CONFLICT, 7, 8);
+    return ConflictCopyReport.of(ROOT, Collections.nCopies(copies, copy));
+  }
+
+  private static SortedMap<String, FileSetMemberState> states(int sets, ConflictCopyReport report) {
+    FileSetSettingsDigest setup =
+        FileSetSettingsDigest.of(
+            new FileSet(
+                "web", ROOT, List.of(), List.of(), List.of(), true, List.of(), Duration.ZERO, 1));
+    SortedMap<String, FileSetMemberState> states = new TreeMap<>();
+    for (int set = 0; set < sets; set++) {
+      states.put(
+          "set" + set,
+          new FileSetMemberState(
+              8,
+              true,
+              null,
+              null,
+              0,
+              FileSetStepProgress.NONE,
+              FileSetStepProgress.NONE,
+              setup,
+              "",
+              report,
+              ""));
+    }
+    return states;
+  }
+
+  @Test
+  void decodesFirstReleaseResponseWithoutReports() throws Exception {
+    SortedMap<String, FileSetMemberState> none = states(1, ConflictCopyReport.NONE);
+    byte[] empty = FileSetMemberState.encode(none);
+    byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1 - Short.BYTES);
+    assertThat(FileSetMemberState.decode(released)).isEqualTo(none);
+    assertThat(FileSetMemberState.encode(states(1, report("a", 1)))).startsWith(released);
+  }
+
+  @Test
+  void theLargestReportsFitIntoOneResponse() throws Exception {
+    for (int length : new int[] {1, 60, 1_024}) {
+      SortedMap<String, FileSetMemberState> all =
+          states(FileSet.MAX_SETS, report("x".repeat(length), 500));
+      byte[] response = FileSetMemberState.encode(all);
+      assertThat(response.length).isLessThan(ReplicatedLog.MAX_TALK_BYTES * 3 / 5);
+      assertThat(FileSetMemberState.decode(response)).isEqualTo(all);
+    }
+  }
+
+  @Test
+  void describesUndoneChangeWithoutMentioningACopy() {
+    DisplacedEdit.Cause cause = DisplacedEdit.Cause.ROLLED_BACK;
+    List<DisplacedEdit> undone =
+        List.of(
+            new DisplacedEdit("key", "", cause, 8, 7, "mode 0600 and owner root:root"),
+            new DisplacedEdit("old", "", cause, 8, 7, "deleted"));
+    assertThat(ConflictCopyReport.of(ROOT, undone).newest())
+        .satisfiesExactly(
+            line -> assertThat(line).startsWith("the deletion of old was undone because"),
+            line ->
+                assertThat(line)
+                    .startsWith("the change of key to mode 0600 and owner root:root was undone"))
+        .noneMatch(line -> line.contains("copy"));
+  }
+
+  @Test
+  void controlCharactersDoNotReachTheTerminal() {
+    assertThat(report("a\u001b[2J", 1).newest())
+        .singleElement()
+        .asString()
+        .startsWith("the edit of a?[2J was");
+  }
+}

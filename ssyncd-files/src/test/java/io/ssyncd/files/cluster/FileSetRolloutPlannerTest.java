@@ -1,0 +1,186 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.node.ClusterLink;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class FileSetRolloutPlannerTest {
+  private static final long VERSION = 7;
+  private static final long SECOND = 1_000_000_000L;
+
+  private final Map<String, FileSetMemberState> states = new HashMap<>();
+  private final List<String> reloads = new ArrayList<>();
+  private final FileSetRolloutPlanner steps =
+      new FileSetRolloutPlanner(
+          "web",
+          FileSetTimings.DEFAULTS,
+          (member, set) -> states.get(member.name()),
+          (member, version) -> reloads.add(member.name()));
+
+  /** The first of them holds the service address. */
+  private static List<ClusterLink.Member> members(String... names) {
+    List<ClusterLink.Member> all = new ArrayList<>();
+    for (String name : names) {
+      all.add(new ClusterLink.Member(name, false, false, true, all.isEmpty()));
+    }
+    return all;
+  }
+
+  private static FileSetVersionHistory versions(State state, boolean dryRun) {
+    FileSetVersion version =
+        new FileSetVersion(VERSION, 0, Hash.of(new byte[0]), "lb1", "", 0, state, null);
+    return new FileSetVersionHistory(List.of(version), 10, dryRun);
+  }
+
+  private static FileSetMemberState state(
+      long live, FileSetStepProgress prepared, FileSetStepProgress reloaded) {
+    return new FileSetMemberState(
+        live,
+        true,
+        null,
+        null,
+        0,
+        prepared,
+        reloaded,
+        new FileSetSettingsDigest(List.of(), ""),
+        "",
+        ConflictCopyReport.NONE,
+        "");
+  }
+
+  private void prepared(String member, FileSetStepProgress.State state, String why) {
+    states.put(
+        member,
+        state(0, new FileSetStepProgress(VERSION, state, 0, why), FileSetStepProgress.NONE));
+  }
+
+  private void live(String member, FileSetStepProgress reloaded) {
+    states.put(member, state(VERSION, FileSetStepProgress.ready(VERSION), reloaded));
+  }
+
+  private static FileSetLogEntry move(State to, String why) {
+    return new FileSetLogEntry.ChangeState("web", VERSION, to, why);
+  }
+
+  @Test
+  void versionGoesLiveOnlyWhenAllPresentMembersAreReady() {
+    FileSetVersionHistory staged = versions(State.STAGED, false);
+    prepared("lb1", FileSetStepProgress.State.READY, "");
+    prepared("lb2", FileSetStepProgress.State.WORKING, "");
+    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
+    assertThat(steps.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
+    prepared("lb2", FileSetStepProgress.State.READY, "");
+    assertThat(steps.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
+    assertThat(steps.nextStep(staged, members("lb1", "lb2"), SECOND))
+        .isEqualTo(move(State.LIVE, ""));
+    assertThat(steps.nextStep(versions(State.STAGED, true), members("lb1", "lb2"), SECOND))
+        .as("a dry run")
+        .isEqualTo(move(State.DROPPED, ""));
+  }
+
+  @Test
+  void singleRefusalDropsVersionWithItsReason() {
+    prepared("lb1", FileSetStepProgress.State.READY, "");
+    prepared("lb2", FileSetStepProgress.State.REFUSED, "line 3 is bad");
+    assertThat(steps.nextStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
+        .isEqualTo(move(State.DROPPED, "lb2: line 3 is bad"));
+  }
+
+  @Test
+  void dropsVersionAndNamesMemberThatTimedOut() {
+    FileSetVersionHistory staged = versions(State.STAGED, false);
+    prepared("lb1", FileSetStepProgress.State.READY, "");
+    prepared("lb2", FileSetStepProgress.State.WORKING, "the disk is full");
+    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
+    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
+    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 60 * SECOND))
+        .isEqualTo(
+            move(
+                State.DROPPED,
+                "the version was not fetched and checked within 60 s by lb2 (the disk is full)"));
+  }
+
+  @Test
+  void waitsForMemberWhileItsFetchMakesProgress() {
+    FileSetVersionHistory staged = versions(State.STAGED, false);
+    prepared("lb1", FileSetStepProgress.State.READY, "");
+    for (int done = 0; done < 5; done++) {
+      states.put(
+          "lb2",
+          state(0, FileSetStepProgress.working(VERSION, done, ""), FileSetStepProgress.NONE));
+      assertThat(steps.nextStep(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
+    }
+    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 260 * SECOND))
+        .isEqualTo(
+            move(State.DROPPED, "the version was not fetched and checked within 60 s by lb2"));
+  }
+
+  @Test
+  void reloadsMembersOneAtATimeWithVipHolderLast() {
+    FileSetVersionHistory live = versions(State.LIVE, false);
+    List<ClusterLink.Member> all = members("lb1", "lb2", "lb3");
+    for (String member : List.of("lb1", "lb2", "lb3")) {
+      live(member, FileSetStepProgress.NONE);
+    }
+    for (String next : List.of("lb2", "lb3", "lb1")) {
+      assertThat(steps.nextStep(live, all, 0)).isNull();
+      live(next, FileSetStepProgress.working(VERSION, 0, ""));
+      assertThat(steps.nextStep(live, all, 0)).isNull();
+      assertThat(reloads).as("it alone is asked").containsExactly(next, next);
+      reloads.clear();
+      live(next, FileSetStepProgress.ready(VERSION));
+    }
+    assertThat(steps.nextStep(live, all, 0)).isEqualTo(move(State.PROVEN, ""));
+    assertThat(reloads).isEmpty();
+  }
+
+  @Test
+  void failedOrHungReloadRollsBackBeforeVipHolderReloads() {
+    FileSetVersionHistory live = versions(State.LIVE, false);
+    live("lb1", FileSetStepProgress.NONE);
+    live("lb2", FileSetStepProgress.refused(VERSION, "it does not start"));
+    assertThat(steps.nextStep(live, members("lb1", "lb2"), 0))
+        .isEqualTo(move(State.BACK, "lb2: it does not start"));
+    assertThat(reloads).isEmpty();
+
+    live("lb2", FileSetStepProgress.working(VERSION, 0, ""));
+    assertThat(steps.nextStep(live, members("lb1", "lb2"), SECOND)).isNull();
+    assertThat(steps.nextStep(live, members("lb1", "lb2"), 121 * SECOND))
+        .isEqualTo(move(State.BACK, "lb2 did not reload its service within 120 s"));
+  }
+
+  @Test
+  void memberAbsentDuringCheckCannotVetoVersion() {
+    FileSetVersionHistory live = versions(State.LIVE, false);
+    live("lb1", FileSetStepProgress.ready(VERSION));
+    prepared("lb2", FileSetStepProgress.State.WORKING, "");
+    assertThat(steps.nextStep(live, members("lb1", "lb2"), 0)).as("it catches up").isNull();
+    prepared("lb2", FileSetStepProgress.State.REFUSED, "no such user");
+    assertThat(steps.nextStep(live, members("lb1", "lb2"), 0)).isEqualTo(move(State.PROVEN, ""));
+  }
+
+  /** Its disk is full, or a file cannot be changed: else two versions would be live. */
+  @Test
+  void rollsBackWhenMemberCannotApplyStagedVersion() {
+    FileSetStepProgress failed = FileSetStepProgress.refused(VERSION, "not permitted");
+    live("lb1", FileSetStepProgress.NONE);
+    states.put("lb2", state(0, FileSetStepProgress.NONE, failed));
+    assertThat(steps.nextStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
+        .isEqualTo(move(State.BACK, "lb2: not permitted"));
+  }
+
+  @Test
+  void takesNoStepWithoutMembersOrVersions() {
+    assertThat(steps.nextStep(versions(State.LIVE, false), List.of(), 0)).isNull();
+    assertThat(steps.nextStep(versions(State.STAGED, false), List.of(), 0)).isNull();
+    assertThat(steps.nextStep(FileSetVersionHistory.NONE, members("lb1"), 0)).isNull();
+  }
+}

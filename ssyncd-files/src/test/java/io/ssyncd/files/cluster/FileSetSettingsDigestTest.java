@@ -1,0 +1,74 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.FileSet;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FileSetSettingsDigestTest {
+  private static FileSetSettingsDigest of(String path, List<String> reload, int keep) {
+    List<String> none = List.of();
+    return FileSetSettingsDigest.of(
+        new FileSet("web", Path.of(path), none, none, reload, true, none, Duration.ZERO, keep));
+  }
+
+  @Test
+  void listsSettingsThatDiffer() {
+    FileSetSettingsDigest own = of("/srv/web", List.of(), 10);
+    assertThat(own.differingKeys(of("/srv/web", List.of(), 10))).isEmpty();
+    assertThat(own.differingKeys(of("/srv/www", List.of("true"), 3)))
+        .containsExactly("path", "reload", "keep");
+  }
+
+  /** 1.0.0 publishes nothing while its value for exclude differs from another member's. */
+  @Test
+  void onlySettingChangesExcludeHashComparedByOlderReleases() {
+    List<String> none = List.of();
+    List<String> exclude = List.of("*.state");
+    Path path = Path.of("/srv/web");
+    FileSet whole = new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10);
+    FileSet part =
+        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, List.of("a"));
+
+    assertThat(FileSetSettingsDigest.of(whole).values())
+        .hasSize(8)
+        .element(5)
+        .isEqualTo("[*.state]".hashCode());
+    assertThat(FileSetSettingsDigest.of(part).differingKeys(FileSetSettingsDigest.of(whole)))
+        .containsExactly("exclude or only");
+  }
+
+  @Test
+  void onlySettingIsComparedIgnoringOrderAndDuplicates() {
+    FileSetSettingsDigest own = selecting(List.of("a", "b"), List.of("x", "y"));
+
+    assertThat(own.differingKeys(selecting(List.of("b", "a", "b"), List.of("y", "x")))).isEmpty();
+    assertThat(own.differingKeys(selecting(List.of("a"), List.of("x", "y"))))
+        .containsExactly("exclude or only");
+  }
+
+  private static FileSetSettingsDigest selecting(List<String> only, List<String> exclude) {
+    List<String> none = List.of();
+    Path path = Path.of("/srv/web");
+    return FileSetSettingsDigest.of(
+        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, only));
+  }
+
+  @Test
+  void detectsSameDirectoryThroughSymlink(@TempDir Path dir) throws Exception {
+    FileSetSettingsDigest setup = of("/srv/web", List.of(), 10);
+    Path one = Files.createDirectory(dir.resolve("one"));
+    Path link = Files.createSymbolicLink(dir.resolve("link"), one);
+    FileSetSettingsDigest missing = setup.withDirectoryId(dir.resolve("missing"));
+    assertThat(setup.withDirectoryId(one).sharesDirectoryWith(setup.withDirectoryId(link)))
+        .isTrue();
+    assertThat(setup.withDirectoryId(one).sharesDirectoryWith(setup.withDirectoryId(dir)))
+        .isFalse();
+    assertThat(missing.sharesDirectoryWith(missing)).isFalse();
+  }
+}

@@ -1,0 +1,172 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Bytes;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class FileSetVersionHistoryTest {
+  private final List<String> changed = new ArrayList<>();
+  private final FileSetVersionTable table = new FileSetVersionTable(changed::add);
+  private long index;
+
+  private Outcome apply(FileSetLogEntry step) {
+    return table.apply(++index, index * 1000, step.encode().toArray());
+  }
+
+  private static FileSetLogEntry stage(long after, String tree) {
+    return new FileSetLogEntry.StageVersion(
+        "web", after, Hash.of(Bytes.utf8(tree).toArray()), "lb1", "", 2, tree.startsWith("dry"));
+  }
+
+  private static FileSetLogEntry move(long version, State to) {
+    return new FileSetLogEntry.ChangeState("web", version, to, to == State.PROVEN ? "" : "why");
+  }
+
+  /** Stages a version and proves it; returns its number. */
+  private long prove(String tree) {
+    assertThat(apply(stage(table.historyOf("web").newestNumber(), tree)))
+        .isEqualTo(Outcome.APPLIED);
+    long number = index;
+    assertThat(apply(move(number, State.LIVE))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(move(number, State.PROVEN))).isEqualTo(Outcome.APPLIED);
+    return number;
+  }
+
+  @Test
+  void versionMovesFromStagedToLiveToRolledBack() {
+    long first = prove("a");
+    assertThat(apply(stage(first, "b"))).isEqualTo(Outcome.APPLIED);
+    long second = index;
+    FileSetVersion staged = table.historyOf("web").inProgress();
+    assertThat(staged.number()).isEqualTo(second);
+    assertThat(staged.base()).isEqualTo(first);
+    assertThat(staged.atMs()).isEqualTo(second * 1000);
+    assertThat(table.historyOf("web").currentNumber()).isEqualTo(first);
+
+    apply(move(second, State.LIVE));
+    assertThat(table.historyOf("web").currentNumber()).isEqualTo(second);
+    apply(move(second, State.BACK));
+    assertThat(table.historyOf("web").currentNumber()).isEqualTo(first);
+    assertThat(table.historyOf("web").inProgress()).isNull();
+    assertThat(table.historyOf("web").find(second).why()).isEqualTo("why");
+    assertThat(changed).hasSize(6).containsOnly("web");
+  }
+
+  @Test
+  void secondConcurrentAuthorGetsConflict() {
+    long first = prove("a");
+    assertThat(apply(stage(first, "b"))).isEqualTo(Outcome.APPLIED);
+    long second = index;
+    assertThat(apply(stage(first, "c"))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stage(second, "c"))).as("while one is open").isEqualTo(Outcome.CONFLICT);
+    apply(move(second, State.DROPPED));
+    assertThat(apply(stage(first, "c"))).as("who knew too little").isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stage(second, "c"))).isEqualTo(Outcome.APPLIED);
+  }
+
+  @Test
+  void duplicateEntryIsAppliedOnlyOnce() {
+    long first = prove("a");
+    FileSetLogEntry again = stage(first, "b");
+    apply(again);
+    long second = index;
+    assertThat(apply(again)).isEqualTo(Outcome.DUPLICATE);
+    apply(move(second, State.DROPPED));
+    assertThat(apply(again)).isEqualTo(Outcome.DUPLICATE);
+    assertThat(apply(move(second, State.DROPPED))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(apply(move(second, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    for (String tree : List.of("c", "d", "e")) {
+      prove(tree);
+    }
+    long current = table.historyOf("web").currentNumber();
+    assertThat(apply(again)).isNotEqualTo(Outcome.APPLIED);
+    assertThat(apply(move(first, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(table.historyOf("web").currentNumber()).isEqualTo(current);
+  }
+
+  @Test
+  void aDryRunNeverGoesLive() {
+    apply(stage(0, "dry"));
+    assertThat(apply(move(index, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(move(1, State.DROPPED))).isEqualTo(Outcome.APPLIED);
+  }
+
+  @Test
+  void droppedVersionsDoNotEvictRestorableVersions() {
+    List<Long> proven = new ArrayList<>();
+    for (String tree : List.of("a", "b", "c")) {
+      proven.add(prove(tree));
+    }
+    for (int i = 0; i < 5; i++) {
+      apply(stage(table.historyOf("web").newestNumber(), "bad" + i));
+      apply(move(index, State.DROPPED));
+    }
+    List<FileSetVersion> kept = table.historyOf("web").all();
+    assertThat(kept).hasSize(4).isSortedAccordingTo((a, b) -> Long.compare(a.number(), b.number()));
+    assertThat(
+            kept.stream().filter(each -> each.state() == State.PROVEN).map(FileSetVersion::number))
+        .containsExactlyElementsOf(proven.subList(1, 3));
+  }
+
+  @Test
+  void snapshotAndLogReplayProduceSameState() throws IOException {
+    long seed = new Random().nextLong();
+    Random random = new Random(seed);
+    FileSetVersionTable other = new FileSetVersionTable(set -> {});
+    for (int i = 0; i < 400; i++) {
+      long some = Math.max(0, table.historyOf("web").newestNumber() - random.nextInt(3));
+      State to = State.values()[random.nextInt(State.values().length)];
+      FileSetLogEntry step =
+          random.nextBoolean() ? stage(some, "t" + random.nextInt(4)) : move(some, to);
+      Outcome outcome = apply(step);
+      assertThat(other.apply(index, index * 1000, step.encode().toArray()))
+          .as("seed %d", seed)
+          .isEqualTo(outcome);
+      if (random.nextInt(20) == 0) {
+        ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+        table.writeSnapshot(snapshot);
+        other = new FileSetVersionTable(set -> {});
+        ByteArrayInputStream in = new ByteArrayInputStream(snapshot.toByteArray());
+        other.readSnapshot(in);
+        assertThat(in.available()).isZero();
+      }
+      assertThat(other.all()).as("seed %d", seed).isEqualTo(table.all());
+      assertThat(other.stateDigest()).as("seed %d", seed).isEqualTo(table.stateDigest());
+      assertThat(table.historyOf("web").all().size()).as("seed %d", seed).isLessThanOrEqualTo(4);
+    }
+  }
+
+  @Test
+  void rejectsFileSetsBeyondLimit() {
+    for (int i = 0; i < FileSetVersionTable.MAX_SETS; i++) {
+      Hash tree = Hash.of(new byte[] {(byte) i});
+      assertThat(apply(new FileSetLogEntry.StageVersion("set" + i, 0, tree, "lb1", "", 1, false)))
+          .isEqualTo(Outcome.APPLIED);
+    }
+    assertThat(apply(stage(0, "a"))).isEqualTo(Outcome.CONFLICT);
+  }
+
+  @Test
+  void reportsCorruptEntriesAsMalformedAndThrowsOnNewerFormat() {
+    byte[] good = stage(0, "a").encode().toArray();
+    byte[] cut = Arrays.copyOf(good, good.length - 1);
+    assertThat(table.apply(1, cut)).isEqualTo(Outcome.MALFORMED);
+    assertThat(table.apply(2, new byte[0])).isEqualTo(Outcome.MALFORMED);
+    good[0] = 2;
+    assertThatIllegalStateException().isThrownBy(() -> table.apply(3, good));
+    assertThat(table.all()).isEmpty();
+  }
+}

@@ -1,0 +1,33 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.Hash;
+import org.junit.jupiter.api.Test;
+
+class RecentVersionProposalsTest {
+  @Test
+  void withdrawnProposalStaysWithdrawnUntilProposedAgain() {
+    Hash manifest = Hash.of(new byte[] {1});
+    FileSetVersionHistory now =
+        FileSetVersionHistory.NONE.apply(
+            new FileSetLogEntry.StageVersion("web", 0, manifest, "a", "", 10, false), 7, 0);
+    FileSetVersion late = now.all().get(0);
+    RecentVersionProposals proposals = new RecentVersionProposals("a");
+    proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
+    assertThat(proposals.isWithdrawn(now, late)).isFalse();
+
+    proposals.withdrawLiveProposals();
+    proposals.clear();
+    assertThat(proposals.isWithdrawn(now, late)).isTrue();
+
+    proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
+    assertThat(proposals.isWithdrawn(now, late)).isFalse();
+
+    proposals.add(
+        0, manifest, ProposalSource.IMPORTED); // of another directory, which nobody has undone
+    proposals.withdrawLiveProposals();
+    assertThat(proposals.isWithdrawn(now, late)).isFalse();
+  }
+}

@@ -1,0 +1,454 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.OutputStream;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Two hosts on a real disk: what one has, the other gets. */
+class DiskFileSetTreeTest {
+  @TempDir Path dir;
+  private TestHost one;
+  private TestHost two;
+
+  @BeforeEach
+  void begin() throws Exception {
+    one = new TestHost(dir.resolve("one"));
+    two = new TestHost(dir.resolve("two"));
+  }
+
+  @AfterEach
+  void end() {
+    one.close();
+    two.close();
+  }
+
+  private static void assertRefused(Reason reason, String text, ThrowingCallable call) {
+    assertThatThrownBy(call)
+        .isInstanceOfSatisfying(
+            RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason))
+        .hasMessageContaining(text);
+  }
+
+  private void assertEqual() throws Exception {
+    Manifest there = two.tree().scan(ScanDepth.ALL_FILES);
+    assertThat(there.entries())
+        .usingElementComparator((a, b) -> a.equalsIgnoringTime(b) ? 0 : 1)
+        .isEqualTo(one.tree().scan(ScanDepth.ALL_FILES).entries());
+    assertThat(ManifestCodec.digest(there))
+        .isEqualTo(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)));
+  }
+
+  @Test
+  void replicatesTreeWithModesTimesAndSymlinks() throws Exception {
+    one.write("a.cfg", "one").write("certs/a.pem", "key").link("certs/current", "a.pem");
+    Files.createDirectory(one.etc.resolve("empty"));
+    Files.setPosixFilePermissions(
+        one.etc.resolve("certs/a.pem"), PosixFilePermissions.fromString("r--r-----"));
+    Files.setLastModifiedTime(one.etc.resolve("a.cfg"), FileTime.fromMillis(1_234_567_890_123L));
+
+    assertThat(two.applyVersion(7, one.collect(), one)).isFalse();
+
+    assertEqual();
+    assertThat(two.tree().liveVersion()).isEqualTo(7);
+    assertThat(two.read("certs/current")).isEqualTo("key");
+    assertThat(Files.getLastModifiedTime(two.etc.resolve("a.cfg")).toMillis())
+        .isEqualTo(1_234_567_890_123L);
+    assertThat(two.etc.resolve(".ssyncd")).isDirectoryNotContaining("glob:**/7");
+  }
+
+  @Test
+  void firstVersionPreservesExistingFilesAsConflictCopies() throws Exception {
+    one.write("a.cfg", "right").write("same", "same");
+    two.write("a.cfg", "left over").write("old/b.cfg", "old").write("same", "same");
+    assertThat(two.tree().liveVersion()).isZero();
+
+    assertThat(two.applyVersion(7, one.collect(), one)).isTrue();
+
+    assertEqual();
+    assertThat(two.readConflictCopy(7, "a.cfg")).isEqualTo("left over");
+    assertThat(two.readConflictCopy(7, "old/b.cfg")).isEqualTo("old");
+    assertThat(two.tree().conflictDirectories())
+        .containsExactly(two.etc.resolve(".ssyncd/aside/7"));
+    assertThat(two.etc.resolve(".ssyncd/aside/7/same")).doesNotExist();
+  }
+
+  @Test
+  void nextVersionDeletesRemovedFilesButKeepsLocalEdits() throws Exception {
+    one.write("a", "1").write("b", "1").write("c/d", "1");
+    two.applyVersion(7, one.collect(), one);
+    two.write("b", "edited").write("mine", "new");
+    Files.delete(one.etc.resolve("b"));
+    Files.delete(one.etc.resolve("c/d"));
+    Files.delete(one.etc.resolve("c"));
+    one.write("a", "2");
+
+    assertThat(two.applyVersion(9, one.collect(), one)).isFalse();
+
+    assertThat(two.names()).containsExactly("a", "b", "mine");
+    assertThat(two.read("a")).isEqualTo("2");
+    assertThat(two.read("b")).isEqualTo("edited");
+    assertThat(two.tree().conflictDirectories()).isEmpty();
+  }
+
+  /** Two edits in a row: the first one's version comes while the second is there already. */
+  @Test
+  void authorKeepsNewerEditWhileEarlierVersionGoesLive() throws Exception {
+    Manifest first = one.write("a", "1").write("b", "1").collect();
+    one.write("a", "2");
+    one.tree().stage(7, first);
+    one.tree().markPublished(7, first);
+    assertThat(one.read("a")).isEqualTo("2");
+    assertThat(one.tree().liveVersion()).isEqualTo(7);
+    assertThat(Files.getLastModifiedTime(one.etc.resolve("b")).to(TimeUnit.NANOSECONDS) % 1_000_000)
+        .isZero();
+
+    Manifest second = one.collect();
+    one.tree().switchTo(8, second);
+    assertThat(one.tree().switchTo(9, first)).isFalse(); // an old one again
+    assertThat(one.read("a")).isEqualTo("1");
+  }
+
+  /** Files become directories, directories links, and the other way round. */
+  @Test
+  void replacesPathsWhoseFileTypeChanged() throws Exception {
+    one.write("file", "1").write("dir/in/deep", "1").write("real/x", "1").link("link", "file");
+    two.applyVersion(7, one.collect(), one);
+    StagedTree.deleteAll(one.etc.resolve("dir"));
+    StagedTree.deleteAll(one.etc.resolve("real"));
+    Files.delete(one.etc.resolve("file"));
+    Files.delete(one.etc.resolve("link"));
+    one.write("file/now", "2").write("dir", "2").write("link/now", "2").link("real", "dir");
+
+    assertThat(two.applyVersion(8, one.collect(), one)).isFalse();
+    assertEqual();
+  }
+
+  @Test
+  void keepsDirectoryWithExcludedFilesWithoutCreatingVersion() throws Exception {
+    one.write("run/a.cfg", "1").write("b", "1");
+    two.applyVersion(7, one.collect(), one);
+    two.write("run/x.sock", "").write("local", "this host's");
+    StagedTree.deleteAll(one.etc.resolve("run"));
+    two.applyVersion(8, one.collect(), one);
+
+    assertThat(two.etc.resolve("run/x.sock")).exists();
+    assertThat(two.read("local")).isEqualTo("this host's");
+    assertEqual();
+    two.open(DiskWriteObserver.NONE);
+    assertEqual();
+
+    two.write("run/new.cfg", "1");
+    assertThat(two.tree().scan(ScanDepth.CHANGED_FILES).byPath())
+        .containsKeys("run", "run/new.cfg");
+  }
+
+  /** Whoever may write to a directory in the set could else have root write anywhere. */
+  @Test
+  void doesNotFollowSymlinkWhereVersionHasDirectory() throws Exception {
+    Path outside = Files.createDirectory(dir.resolve("outside"));
+    Files.writeString(outside.resolve("a.pem"), "not yours");
+    one.write("certs/a.pem", "key");
+    two.link("certs", outside.toString());
+
+    two.applyVersion(7, one.collect(), one);
+
+    assertEqual();
+    assertThat(outside.resolve("a.pem")).hasContent("not yours");
+    assertThat(outside.toFile().list()).containsExactly("a.pem");
+  }
+
+  @Test
+  void ignoresTouchButDetectsEditWithUnchangedMtime() throws Exception {
+    one.write("a", "one");
+    FileTime time = Files.getLastModifiedTime(one.etc.resolve("a"));
+    Manifest first = one.collect();
+    Files.setLastModifiedTime(one.etc.resolve("a"), FileTime.fromMillis(0));
+    assertThat(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)))
+        .isEqualTo(ManifestCodec.digest(first));
+
+    one.write("a", "two");
+    Files.setLastModifiedTime(one.etc.resolve("a"), time);
+    assertThat(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)))
+        .isNotEqualTo(ManifestCodec.digest(first));
+  }
+
+  @Test
+  void refusesToCollectFileOpenForWriting() throws Exception {
+    try (OutputStream writer = Files.newOutputStream(one.etc.resolve("half"))) {
+      writer.write('h');
+      assertRefused(Reason.BUSY, "half", one::collect);
+    }
+    assertThat(one.collect().byPath()).containsOnlyKeys("half");
+  }
+
+  /** As {@code slow-command >> file} does. */
+  @Test
+  void preservesWritesThroughDescriptorOpenedBeforeSwitch() throws Exception {
+    two.applyVersion(7, one.write("a", "1").collect(), one);
+    try (OutputStream writer =
+        Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
+      assertThat(two.applyVersion(8, one.write("a", "2").collect(), one)).isTrue();
+      writer.write('!');
+    }
+    assertThat(two.readConflictCopy(8, "a")).isEqualTo("1!");
+    assertEqual();
+  }
+
+  /** A scan after which the watch has nothing to tell. */
+  private static void scanUntilQuiet(TestHost host) throws Exception {
+    host.tree().scan(ScanDepth.CHANGED_FILES);
+    await("the scan after the watches were set")
+        .atMost(30, TimeUnit.SECONDS)
+        .until(host.tree()::isScanDue);
+    host.tree().scan(ScanDepth.CHANGED_FILES);
+  }
+
+  /** The kernel tells nothing of what is written through a hard link elsewhere. */
+  private void editWithoutInotifyEvent(TestHost host, String path, String text) throws Exception {
+    Path link = Files.createLink(dir.resolve("link-to-" + path), host.etc.resolve(path));
+    scanUntilQuiet(host);
+    Files.writeString(link, text);
+  }
+
+  @Test
+  void preservesEditMissedByInotifyAsConflictCopy() throws Exception {
+    two.applyVersion(7, one.write("a", "1").collect(), one);
+    editWithoutInotifyEvent(two, "a", "untold");
+    assertThat(two.applyVersion(8, one.write("a", "2").collect(), one)).isTrue();
+    assertThat(two.readConflictCopy(8, "a")).isEqualTo("untold");
+    assertEqual();
+  }
+
+  @Test
+  void editMissedByInotifyIsPublishedManuallyAndUndoneByRestore() throws Exception {
+    Manifest first = one.write("a", "1").write("b", "1").collect();
+    two.applyVersion(7, first, one);
+    editWithoutInotifyEvent(one, "a", "untold");
+    assertThat(one.collect()).isNotEqualTo(first);
+
+    editWithoutInotifyEvent(two, "b", "untold");
+    assertThat(two.tree().switchTo(7, first, Cause.LAST_KNOWN, false)).isTrue();
+    assertThat(two.read("b")).isEqualTo("1");
+  }
+
+  @Test
+  void recreatesDeletedBlobsFromUnchangedLiveFiles() throws Exception {
+    Manifest first = one.write("a", "1").write("b", "2").collect();
+    one.tree().markPublished(7, first);
+    StagedTree.deleteAll(dir.resolve("one/data/blobs"));
+    assertThat(one.blobs.findMissing(first.contentHashes())).hasSize(2);
+    one.write("b", "edited");
+
+    assertThat(one.tree().storeLiveVersion()).isEqualTo(first);
+
+    assertThat(one.blobs.findMissing(first.contentHashes()))
+        .containsExactly(first.entries().get(1).hash());
+  }
+
+  @Test
+  void refusesWorldWritableDirectoryWithStickyBit() throws Exception {
+    one.write("tmp/a", "1");
+    Files.setAttribute(one.etc.resolve("tmp"), "unix:mode", 01777);
+    assertRefused(Reason.UNSAFE, "tmp has the sticky bit", one::collect);
+  }
+
+  @Test
+  void installsNewDirectoryWithSingleRename() throws Exception {
+    one.write("new/a", "1").write("new/deep/b", "2").write("new-c", "3").link("new/link", "a");
+    Files.setAttribute(one.etc.resolve("new/deep"), "unix:mode", 0710);
+    List<String> steps = new ArrayList<>();
+    two.open(steps::add);
+
+    two.applyVersion(7, one.collect(), one);
+
+    assertThat(steps)
+        .filteredOn(step -> step.startsWith("rename new"))
+        .containsExactly("rename new", "rename new-c");
+    assertEqual();
+  }
+
+  /** Of such a one only the changed files are staged. */
+  @Test
+  void restoresCompleteDirectoryDeletedAfterStaging() throws Exception {
+    one.write("dir/a", "1").write("dir/b", "1").write("other", "1"); // Most files go.
+    Files.setAttribute(one.etc.resolve("dir"), "unix:mode", 0710);
+    two.applyVersion(7, one.collect(), one);
+    Manifest next = one.write("dir/a", "2").collect();
+    two.fetch(next, one);
+    two.tree().stage(8, next);
+    StagedTree.deleteAll(two.etc.resolve("dir"));
+    two.open(DiskWriteObserver.NONE).switchTo(8, next);
+    assertEqual();
+  }
+
+  /** The leader gives a member time for as long as that gets on. */
+  @Test
+  void stagingYieldsToSessionTrafficAndReportsProgress() throws Exception {
+    Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
+    two.fetch(next, one);
+    AtomicInteger asked = new AtomicInteger();
+    two.blobs.throttleWhile(() -> asked.incrementAndGet() > 0);
+    List<Integer> told = new ArrayList<>();
+    two.tree().stage(7, next, told::add);
+    two.tree().switchTo(7, next);
+    assertThat(told).containsExactly(1, 2);
+    assertThat(asked).hasPositiveValue();
+    assertEqual();
+  }
+
+  @Test
+  void refusesEscapingSymlinkAndOversizedFileByName() throws Exception {
+    one.link("out", "/etc/passwd");
+    assertRefused(Reason.UNSAFE, "out links to /etc/passwd", one::collect);
+    Files.delete(one.etc.resolve("out"));
+
+    try (RandomAccessFile large = new RandomAccessFile(one.etc.resolve("large").toFile(), "rw")) {
+      large.setLength(TreeRules.MAX_FILE_BYTES + 1);
+    }
+    assertRefused(Reason.BOUND, "large", one::collect);
+  }
+
+  @Test
+  void refusesTreeThatLostMostFilesOrIsMissing() throws Exception {
+    one.write("a", "1").write("b", "1").write("c", "1");
+    Manifest before = one.collect();
+    Files.delete(one.etc.resolve("a"));
+    Files.delete(one.etc.resolve("b"));
+    assertRefused(Reason.SHRUNK, "2 of 3 files", () -> one.tree().collect(before, false));
+    assertThat(one.tree().collect(before, true).entries()).hasSize(1);
+
+    StagedTree.deleteAll(one.etc);
+    assertRefused(Reason.SHRUNK, "not a directory", () -> one.tree().collect(before, true));
+    assertRefused(Reason.SHRUNK, "not a directory", () -> one.tree().stage(7, before));
+    assertThat(one.etc).doesNotExist();
+    assertThat(one.tree().liveVersion()).isZero();
+  }
+
+  @Test
+  void refusesVersionWithUnknownOwner() throws Exception {
+    TreeEntry file = one.write("a", "1").collect().entries().get(0);
+    TreeEntry foreign =
+        new TreeEntry(
+            "a", file.type(), 0644, "no-such-user", "root", 0, 1, file.hash(), file.target());
+    assertRefused(
+        Reason.OWNER, "no-such-user", () -> one.tree().stage(7, new Manifest(List.of(foreign))));
+    assertThat(one.read("a")).isEqualTo("1");
+  }
+
+  /** It would read back as an edit of this host. */
+  @Test
+  void refusesOwnerThatHasDifferentLocalName() throws Exception {
+    assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
+    TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
+    TreeEntry numbered =
+        new TreeEntry(
+            entry.path(),
+            entry.type(),
+            entry.mode(),
+            "0",
+            entry.group(),
+            entry.modifiedMs(),
+            entry.size(),
+            entry.hash(),
+            null);
+    assertRefused(
+        Reason.OWNER,
+        "0 belongs to root",
+        () -> one.tree().stage(7, new Manifest(List.of(numbered))));
+  }
+
+  /** Else the package's old files, which lie under it, would go to all members. */
+  @Test
+  void filesExposedByUnmountingBindMountAreNotAnEdit() throws Exception {
+    two.write("a", "of the package");
+    String real = Files.createDirectory(dir.resolve("real")).toString();
+    String at = two.etc.toString();
+    assumeTrue(
+        ExternalCommand.run(List.of("mount", "--bind", real, at)).exit() == 0, "root mounts");
+    try {
+      two.applyVersion(7, one.write("a", "1").collect(), one);
+      assertThat(two.tree().liveVersion()).isEqualTo(7);
+    } finally {
+      ExternalCommand.run(List.of("umount", "-l", at)).assertSuccess();
+    }
+
+    assertThat(two.tree().liveVersion()).isZero();
+  }
+
+  /** {@code rsync --delete} from a place of one's own, or {@code git clean}. */
+  @Test
+  void keepsLiveVersionWhenInternalDirectoryIsDeleted() throws Exception {
+    two.applyVersion(7, one.write("a", "1").collect(), one);
+    StagedTree.deleteAll(two.etc.resolve(".ssyncd"));
+    two.write("a", "edited");
+
+    assertThat(two.tree().liveVersion()).isEqualTo(7);
+    assertThat(two.collect().entries()).hasSize(1);
+    assertThat(two.open(DiskWriteObserver.NONE).liveVersion())
+        .as("it is written again")
+        .isEqualTo(7);
+  }
+
+  /** Prepared beside it, or the one from before the last change, and renamed. */
+  @Test
+  void treatsReplacedRootDirectoryAsEdit() throws Exception {
+    two.applyVersion(7, one.write("a", "1").collect(), one);
+    Path older = two.etc.resolveSibling("older");
+    ExternalCommand.run(List.of("cp", "-a", two.etc.toString(), older.toString())).assertSuccess();
+    two.applyVersion(8, one.write("a", "2").collect(), one);
+    two.tree().scan(ScanDepth.CHANGED_FILES);
+    Files.move(two.etc, two.etc.resolveSibling("bad"));
+    assertThat(two.tree().liveVersion()).as("somebody is at it").isEqualTo(8);
+    Files.move(older, two.etc);
+
+    assertThat(two.tree().liveVersion()).isEqualTo(8);
+    await("the next scan").atMost(30, TimeUnit.SECONDS).until(two.tree()::isScanDue);
+    assertThat(ManifestCodec.digest(two.collect()))
+        .isNotEqualTo(ManifestCodec.digest(one.collect()));
+    assertThat(two.tree().liveVersion()).isEqualTo(8);
+    assertThat(two.read("a")).isEqualTo("1");
+  }
+
+  @Test
+  void unstagesAndRollsBackVersions() throws Exception {
+    Manifest first = one.write("a", "1").collect();
+    two.applyVersion(7, first, one);
+    Manifest second = one.write("a", "2").collect();
+    two.fetch(second, one);
+    two.tree().stage(8, second);
+    two.tree().unstage(8);
+    assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();
+
+    two.applyVersion(9, second, one);
+    assertThat(two.tree().switchTo(7, first)).isFalse();
+    assertThat(two.read("a")).isEqualTo("1");
+    assertThat(two.tree().liveVersion()).isEqualTo(7);
+  }
+}

@@ -1,0 +1,62 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class FileSetExcludeRulesTest {
+  private final FileSetExcludeRules excludes =
+      new FileSetExcludeRules(
+          List.of("*.sock", "cache/", "/top", "certs/old?.pem", "a[1].cfg", "x\\E*"));
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        ".haproxy.cfg.swp",
+        ".haproxy.cfg.swx",
+        "4913",
+        "haproxy.cfg~",
+        "#haproxy.cfg#",
+        ".#haproxy.cfg",
+        "certs/.~tmp~",
+        "a.cfg.dpkg-new",
+        "a.cfg.dpkg-tmp",
+        "a.sock",
+        "deep/down/b.sock",
+        "cache",
+        "deep/cache",
+        "top",
+        "certs/old1.pem",
+        "a[1].cfg",
+        "x\\Ey"
+      })
+  void excludesTemporaryFilesAndConfiguredPatterns(String path) {
+    assertThat(excludes.isExcluded(path)).isTrue();
+  }
+
+  /** A file that stays behind for its name is missed late. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "haproxy.cfg",
+        ".htaccess",
+        ".htaccess.backup",
+        ".env.local1",
+        "sedan2024",
+        "49130",
+        "a.cfg.dpkg-old",
+        "a.cfg.dpkg-dist",
+        "deep/top",
+        "certs/older.pem",
+        "certs/x/old1.pem",
+        "a1.cfg",
+        "sock",
+        "a.swp",
+        "~"
+      })
+  void doesNotExcludeSimilarNames(String path) {
+    assertThat(excludes.isExcluded(path)).isFalse();
+  }
+}

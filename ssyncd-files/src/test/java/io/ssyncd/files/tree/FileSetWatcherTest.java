@@ -1,0 +1,177 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real events, and a clock of the test's. */
+class FileSetWatcherTest {
+  private static final Duration SETTLE = Duration.ofMillis(100);
+
+  @TempDir Path dir;
+  private final AtomicLong clock = new AtomicLong();
+  private FileSetWatcher watch;
+
+  @BeforeEach
+  void begin() {
+    watch = new FileSetWatcher(dir, new FileSetExcludeRules(List.of("*.log")), SETTLE, clock::get);
+    assertThat(watch.isScanDue()).isTrue();
+    scan("");
+  }
+
+  @AfterEach
+  void end() {
+    watch.close();
+  }
+
+  /** Until no directory is new to it. */
+  private void scan(String... directories) {
+    do {
+      advanceClock(SETTLE);
+      watch.onScanStart();
+      watch.watchDirectories(List.of(directories));
+      watch.onScanEnd(true);
+      advanceClock(SETTLE);
+    } while (watch.isScanDue());
+  }
+
+  private void advanceClock(Duration time) {
+    clock.addAndGet(time.toNanos());
+  }
+
+  /** The kernel tells in its own time; ours does not reach the scan that is due anyway. */
+  private void awaitChange() {
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(
+            () -> {
+              advanceClock(SETTLE);
+              return watch.isScanDue();
+            });
+  }
+
+  @Test
+  void scanIsDueOnceChangesSettle() throws Exception {
+    Files.createFile(dir.resolve("a"));
+    awaitChange();
+    Files.createFile(dir.resolve("b"));
+    await().atMost(Duration.ofSeconds(30)).until(() -> !watch.isScanDue());
+    advanceClock(SETTLE);
+    assertThat(watch.isScanDue()).isTrue();
+    watch.onScanStart();
+    assertThat(watch.isScanDue()).isFalse();
+  }
+
+  @Test
+  void changeNotifiesListenerAndReportsSettleDelay() throws Exception {
+    CountDownLatch woken = new CountDownLatch(1);
+    watch.onChange(woken::countDown);
+    assertThat(watch.dueInMs()).isGreaterThan(50_000);
+    Files.createFile(dir.resolve("a"));
+    assertThat(woken.await(30, TimeUnit.SECONDS)).isTrue();
+    assertThat(watch.isScanDue()).isFalse();
+    assertThat(watch.dueInMs()).isEqualTo(SETTLE.toMillis());
+    advanceClock(SETTLE);
+    assertThat(watch.dueInMs()).isZero();
+    assertThat(watch.isScanDue()).isTrue();
+  }
+
+  @Test
+  void rescansAndWatchesNewDirectory() throws Exception {
+    Path inner = Files.createDirectory(dir.resolve("new"));
+    awaitChange();
+    watch.onScanStart();
+    watch.watchDirectories(List.of("", "new"));
+    advanceClock(SETTLE);
+    assertThat(watch.isScanDue()).isTrue();
+    scan("", "new");
+
+    Files.writeString(inner.resolve("a"), "1");
+    awaitChange();
+  }
+
+  @Test
+  void periodicScanIsDueWithoutEvents() {
+    assertThat(watch.isFullyWatched()).isTrue();
+    advanceClock(Duration.ofSeconds(55));
+    assertThat(watch.isScanDue()).isFalse();
+    advanceClock(Duration.ofSeconds(5));
+    assertThat(watch.isScanDue()).isTrue();
+  }
+
+  @Test
+  void periodicScanDoesNotMarkChangingTreeAsSettled() throws Exception {
+    advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
+    assertThat(watch.isSettled()).isTrue();
+    Files.createFile(dir.resolve("a"));
+    awaitChange();
+    advanceClock(SETTLE.dividedBy(2));
+    assertThat(watch.isScanDue()).isTrue();
+    watch.onScanStart();
+    watch.onScanEnd(true);
+    assertThat(watch.isSettled()).isFalse();
+    advanceClock(SETTLE.dividedBy(2));
+    assertThat(watch.isSettled()).isTrue();
+  }
+
+  /** As when the kernel has no watches left: what can be watched is, and the rest is looked at. */
+  @Test
+  void scansMoreOftenWhenDirectoryCannotBeWatched() throws Exception {
+    watch.onScanStart();
+    watch.watchDirectories(List.of("", "x".repeat(300)));
+    watch.onScanEnd(true);
+    assertThat(watch.isFullyWatched()).isFalse();
+    assertThat(watch.isScanDue()).isFalse();
+    advanceClock(Duration.ofSeconds(10));
+    assertThat(watch.isScanDue()).isTrue();
+    scan("");
+    assertThat(watch.isFullyWatched()).isTrue();
+  }
+
+  /** Deployed beside it, and renamed. */
+  @Test
+  void detectsReplacedRootDirectory() throws Exception {
+    scan("");
+    Files.move(dir, dir.resolveSibling(dir.getFileName() + ".old"));
+    Files.createDirectory(dir);
+    assertThat(watch.isScanDue()).isFalse();
+    advanceClock(SETTLE);
+    assertThat(watch.isScanDue()).isTrue();
+  }
+
+  @Test
+  void retriesFailedScanWithBackoff() {
+    watch.onScanStart();
+    watch.onScanEnd(false);
+    advanceClock(SETTLE);
+    assertThat(watch.isScanDue()).isFalse();
+    advanceClock(SETTLE.multipliedBy(2));
+    assertThat(watch.isScanDue()).isTrue();
+  }
+
+  @Test
+  void countsEventOverflowAndSchedulesScan() throws Exception {
+    for (int i = 0; i < 5_000; i++) {
+      Files.createFile(dir.resolve("f" + i));
+    }
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(
+            () -> {
+              boolean unused = watch.isScanDue();
+              return watch.overflowCount() > 0;
+            });
+    awaitChange();
+  }
+}

@@ -1,0 +1,306 @@
+package io.ssyncd.pound.standin;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
+
+/**
+ * Simulates the session socket and session tables of Pound 2.8a.15 started with {@code -s}. There
+ * is no HTTP; call {@link #request} to simulate a client. The simulator sends the same bytes as
+ * Pound and crashes on the same inputs. After a crash all connections are closed, {@link
+ * #crashReason} completes with the reason, and calls that use the session tables throw {@link
+ * IllegalStateException}.
+ *
+ * <p>Thread-safe. As in Pound, calls that send a session event block while the connected client is
+ * not reading; {@link #sessionCount} and {@link #stats} never block. Instances in one JVM share its
+ * pid. To simulate a restart with a new pid, run {@link Main} as a process and restart that.
+ *
+ * <p>Like Pound, the simulator leaves its socket file behind after {@link #close} or a crash.
+ */
+public final class PoundSimulator implements Closeable {
+  private final Farm farm;
+  private final Path socket;
+  private final Options options;
+  private final CompletableFuture<String> crashReason = new CompletableFuture<>();
+  private volatile Worker worker;
+
+  /**
+   * Settings of the simulator.
+   *
+   * @param sweepInterval the interval at which expired sessions are deleted; zero deletes them only
+   *     on {@link #expireSessions}
+   * @param clock supplies Unix seconds
+   * @param seed the random seed for choosing backends
+   * @param movesBuffer whether to imitate Pound's cost of 0.1 to 0.2 ms per session write, which
+   *     comes from moving its 6.5 MB receive buffer
+   */
+  public record Options(
+      Duration sweepInterval, LongSupplier clock, long seed, boolean movesBuffer) {
+    /**
+     * Uses Pound's expiry interval ({@code EXPIRE_TO}) and the system clock, and does not imitate
+     * Pound's slow writes.
+     */
+    public static final Options DEFAULT =
+        new Options(Duration.ofSeconds(60), () -> System.currentTimeMillis() / 1000, 1);
+
+    /** Creates options that do not imitate Pound's slow session writes. */
+    public Options(Duration sweepInterval, LongSupplier clock, long seed) {
+      this(sweepInterval, clock, seed, false);
+    }
+
+    /** Returns a copy with a different interval for deleting expired sessions. */
+    public Options withSweepInterval(Duration interval) {
+      return new Options(interval, clock, seed, movesBuffer);
+    }
+
+    /** Returns a copy with a different clock. */
+    public Options withClock(LongSupplier unixSeconds) {
+      return new Options(sweepInterval, unixSeconds, seed, movesBuffer);
+    }
+  }
+
+  /**
+   * Counters and state of the simulator since its worker started.
+   *
+   * @param connections connections accepted since the last close; no events are sent while it is 0
+   * @param listening whether a SYNC_REQUEST has enabled session events
+   * @param eventsDisabled whether a failed send has disabled session events permanently
+   * @param blocked whether a send is currently waiting for the client
+   * @param sent frames sent
+   * @param dumps SYNC_REQUEST frames handled
+   * @param writes sessions written
+   * @param dropped WRITE frames that Pound only logs, such as for an unknown listener or backend
+   * @param ignored frames with any other action
+   */
+  public record Stats(
+      int connections,
+      boolean listening,
+      boolean eventsDisabled,
+      boolean blocked,
+      long sent,
+      long dumps,
+      long writes,
+      long dropped,
+      long ignored) {}
+
+  private PoundSimulator(Farm farm, Path directory, Options options) throws IOException {
+    this.farm = farm;
+    this.socket = directory.resolve("ssync_" + farm.name() + ".socket");
+    this.options = options;
+    this.worker = openWorker();
+    this.worker.start();
+  }
+
+  /**
+   * Starts listening on {@code directory/ssync_NAME.socket} (mode 0700), replacing any existing
+   * file.
+   *
+   * @throws IOException if the socket cannot be bound
+   * @throws IllegalArgumentException if the farm name is empty, or has 27 bytes or more, which
+   *     corrupts Pound's memory
+   */
+  public static PoundSimulator start(Farm farm, Path directory, Options options)
+      throws IOException {
+    int length = farm.name().getBytes(StandardCharsets.UTF_8).length;
+    if (length == 0 || length >= Farm.FATAL_NAME_BYTES) {
+      throw new IllegalArgumentException(
+          "a farm name of " + length + " bytes crashes Pound; use 1 to 26 bytes");
+    }
+    return new PoundSimulator(farm, directory, options);
+  }
+
+  private Worker openWorker() throws IOException {
+    return Worker.open(
+        farm, socket, options, new SplittableRandom(options.seed()), crashReason::complete);
+  }
+
+  /**
+   * Returns a future that completes with the reason when the simulator crashes. It never completes
+   * after a normal close.
+   */
+  public CompletableFuture<String> crashFuture() {
+    return crashReason.copy();
+  }
+
+  /** Returns true unless the simulator has crashed. */
+  public boolean isAlive() {
+    return !crashReason.isDone();
+  }
+
+  /** Returns the path of the session socket. */
+  public Path socket() {
+    return socket;
+  }
+
+  /** Returns the farm configuration with which the simulator was started. */
+  public Farm farm() {
+    return farm;
+  }
+
+  /**
+   * Simulates a client request, which refreshes or creates the key's session.
+   *
+   * @return the index of the chosen backend, or -1 if none is available
+   */
+  public int request(int listener, int service, byte[] key) {
+    return requireService(listener, service).request(key);
+  }
+
+  /** Refreshes an existing session. Returns false if the key has no session. */
+  public boolean touch(int listener, int service, byte[] key) {
+    return requireService(listener, service).touch(key);
+  }
+
+  /** Simulates a response from the service's Emergency backend that carries a session key. */
+  public void simulateEmergencyResponse(int listener, int service, byte[] key) {
+    requireService(listener, service).simulateEmergencyResponse(key);
+  }
+
+  /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */
+  public void add(int listener, int service, byte[] key, int backend) {
+    byte[] cut = ServiceTable.truncateKey(key);
+    requireServiceWithBackend(listener, service, backend).add(cut, backend, 0);
+  }
+
+  /** Deletes a session, like {@code poundctl -n}. Returns false if the key has no session. */
+  public boolean delete(int listener, int service, byte[] key) {
+    return requireService(listener, service).delete(key);
+  }
+
+  /** Deletes a backend's sessions, like {@code poundctl -f}, and returns their number. */
+  public int flush(int listener, int service, int backend) {
+    return requireServiceWithBackend(listener, service, backend).flush(backend);
+  }
+
+  /**
+   * Simulates a failed connect or health check: marks the backend dead, deletes its sessions and
+   * returns their number.
+   */
+  public int killBackend(int listener, int service, int backend) {
+    return requireServiceWithBackend(listener, service, backend).killBackend(backend);
+  }
+
+  /** Marks a dead backend as alive again. */
+  public void reviveBackend(int listener, int service, int backend) {
+    requireServiceWithBackend(listener, service, backend).reviveBackend(backend);
+  }
+
+  /**
+   * Disables or enables a backend for new sessions, like {@code poundctl -b} and {@code -B}.
+   * Existing sessions stay and no event is sent.
+   */
+  public void disable(int listener, int service, int backend, boolean disabled) {
+    requireServiceWithBackend(listener, service, backend).disable(backend, disabled);
+  }
+
+  /** Deletes the sessions whose TTL has expired, and returns their number. */
+  public int expireSessions() {
+    return requireLiveWorker().expire();
+  }
+
+  /**
+   * Makes {@code count} requests, spread evenly over the services with sticky sessions. Each key is
+   * {@code prefix} followed by a number.
+   */
+  public void generateTraffic(int count, String prefix) {
+    new SimulatorTrafficGenerator(requireLiveWorker().tables(), prefix, Integer.MAX_VALUE)
+        .run(count);
+  }
+
+  /**
+   * Makes requests at a steady rate on a background thread. The returned future completes with the
+   * request count and may be cancelled.
+   *
+   * @param perSecond requests per second, 1 to 1,000,000
+   * @param duration how long the traffic lasts
+   * @param distinct the number of different keys; further requests reuse them
+   */
+  public CompletableFuture<Long> startSteadyTraffic(
+      int perSecond, Duration duration, String prefix, int distinct) {
+    return new SimulatorTrafficGenerator(requireLiveWorker().tables(), prefix, distinct)
+        .start(perSecond, duration);
+  }
+
+  /** Returns the sessions in the order in which Pound would dump them. */
+  public List<Session> sessions() {
+    return requireLiveWorker().tables().sessions();
+  }
+
+  /** Returns the number of sessions without blocking. */
+  public int sessionCount() {
+    return requireLiveWorker().tables().count();
+  }
+
+  /**
+   * Returns an order-independent digest of the ids, keys, addresses and last access times of all
+   * sessions.
+   */
+  public String digest() {
+    return SimulatorSessionTables.digest(sessions());
+  }
+
+  /** Returns the simulator's counters without blocking. */
+  public Stats stats() {
+    return requireLiveWorker().stats();
+  }
+
+  /** Stops or resumes reading from the socket, to simulate a busy Pound. */
+  public void setStalled(boolean stalled) {
+    requireLiveWorker().setStalled(stalled);
+  }
+
+  /**
+   * Stops reading from the socket after the given number of further session writes, to interrupt a
+   * bulk write.
+   */
+  public void stallAfterWrites(long more) {
+    requireLiveWorker().stallAfterWrites(more);
+  }
+
+  /**
+   * Simulates a restart of Pound's worker: closes all connections, empties the tables, resets the
+   * backends and opens a new socket. The pid does not change. A simulator that has crashed cannot
+   * be restarted; create a new one.
+   */
+  public synchronized void restartWorker() throws IOException {
+    requireLiveWorker().close();
+    worker = openWorker();
+    worker.start();
+  }
+
+  /** Closes every connection and the socket. */
+  @Override
+  public synchronized void close() {
+    worker.close();
+  }
+
+  private Worker requireLiveWorker() {
+    if (crashReason.isDone()) {
+      throw new IllegalStateException("dead: " + crashReason.join());
+    }
+    return worker;
+  }
+
+  private ServiceTable requireService(int listener, int service) {
+    ServiceTable found = requireLiveWorker().tables().service(listener, service);
+    if (found == null) {
+      throw new IllegalArgumentException("no service " + listener + "/" + service);
+    }
+    return found;
+  }
+
+  private ServiceTable requireServiceWithBackend(int listener, int service, int backend) {
+    ServiceTable found = requireService(listener, service);
+    if (!found.hasBackend(backend)) {
+      throw new IllegalArgumentException(
+          "no backend " + backend + " in service " + listener + "/" + service);
+    }
+    return found;
+  }
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.pound.standin;
+
+import java.util.concurrent.atomic.LongAdder;
+
+/**
+ * Handles request frames as Pound's {@code process_action} does. Called only on the receiving
+ * thread, so nothing is received while a dump is being sent.
+ */
+final class SimulatorRequestHandler {
+  private final SimulatorSessionTables tables;
+  private final SyncStream stream;
+  private final LongAdder dumps = new LongAdder();
+  private final LongAdder writes = new LongAdder();
+  private final LongAdder dropped = new LongAdder();
+  private final LongAdder ignored = new LongAdder();
+
+  SimulatorRequestHandler(SimulatorSessionTables tables, SyncStream stream) {
+    this.tables = tables;
+    this.stream = stream;
+  }
+
+  void handle(Request request) throws PoundCrashException {
+    switch (request.action()) {
+      case Request.SYNC_REQUEST -> sendDump();
+      case Request.SESS_WRITE -> handleWrite(request);
+      default -> ignored.increment();
+    }
+  }
+
+  /**
+   * Sends every session to the client. Pound iterates over its tables without a lock, so live
+   * events interleave with the dump and a deleted session may reappear as an ADD. Iterating over a
+   * copy has the same effect.
+   */
+  private void sendDump() {
+    dumps.increment();
+    stream.setSubscribed(true);
+    for (ServiceTable service : tables.listenerServices()) {
+      for (Session s : service.sessions()) {
+        stream.sendEvent(
+            SimulatorEventSender.ADD,
+            s.listener(),
+            s.service(),
+            s.backend(),
+            s.key(),
+            s.content(),
+            s.lastAccess());
+      }
+    }
+  }
+
+  private void handleWrite(Request request) throws PoundCrashException {
+    boolean before = stream.isSubscribed();
+    stream.setSubscribed(false);
+    byte[] key = request.key();
+    if (key == null) {
+      throw new PoundCrashException("received a WRITE frame with an empty key");
+    }
+    if (!request.hasContent()) {
+      throw new PoundCrashException("received a WRITE frame with empty content");
+    }
+    storeSession(request, key);
+    stream.setSubscribed(before);
+  }
+
+  private void storeSession(Request request, byte[] key) throws PoundCrashException {
+    int listener = idToIndex(request.listener());
+    if (!tables.hasListener(listener)) {
+      dropped.increment();
+      return;
+    }
+    ServiceTable service = tables.service(listener, idToIndex(request.service()));
+    if (service == null) {
+      throw new PoundCrashException(
+          "received a WRITE frame for service "
+              + request.service()
+              + ", which does not exist in listener "
+              + listener);
+    }
+    int backend = idToIndex(request.backend());
+    if (!service.hasBackend(backend)) {
+      dropped.increment();
+    } else if (service.add(key, backend, request.lastAccess())) {
+      writes.increment();
+    } else {
+      dropped.increment();
+    }
+  }
+
+  /** Converts an id to a list index as Pound does, where a negative id selects index 0. */
+  private static int idToIndex(int id) {
+    return Math.max(0, id);
+  }
+
+  /** Returns the number of SYNC_REQUEST frames handled. */
+  long dumpCount() {
+    return dumps.sum();
+  }
+
+  /** Returns the number of sessions stored by WRITE frames. */
+  long writeCount() {
+    return writes.sum();
+  }
+
+  /**
+   * Returns the number of WRITE frames dropped because the listener or backend is unknown or the
+   * key starts with NUL.
+   */
+  long droppedCount() {
+    return dropped.sum();
+  }
+
+  /** Returns the number of frames that were neither SYNC_REQUEST nor WRITE. */
+  long ignoredCount() {
+    return ignored.sum();
+  }
+}

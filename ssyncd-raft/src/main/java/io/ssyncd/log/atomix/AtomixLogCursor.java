@@ -1,0 +1,99 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.protocols.raft.storage.log.RaftLog;
+import io.atomix.protocols.raft.storage.log.RaftLogReader;
+import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.storage.journal.Indexed;
+import io.atomix.storage.journal.JournalReader;
+import io.ssyncd.log.LogCursor;
+import io.ssyncd.log.LogSlice;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.LoggedEntry;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads Atomix's log in slices on the Raft thread, because reading a memory-mapped segment while it
+ * is unmapped crashes the process. After each slice the reader peeks at the next entry, which moves
+ * it into that entry's segment. Compaction can then relocate the reader safely, see {@link
+ * ReaderSafeCompaction}.
+ */
+final class AtomixLogCursor implements LogCursor {
+  /** Limits a slice to what the Raft thread can read in one or two milliseconds. */
+  static final int MAX_SLICE_BYTES = 256 * 1024;
+
+  static final int MAX_SLICE_ENTRIES = 512;
+
+  private final @Nullable EmbeddedRaftServer raftServer;
+  private final Duration timeout;
+  private @Nullable RaftLogReader reader;
+
+  /**
+   * @param raftServer the server whose log is read, or null if it is not running
+   * @param timeout how long a read may wait for the Raft thread
+   */
+  AtomixLogCursor(@Nullable EmbeddedRaftServer raftServer, Duration timeout) {
+    this.raftServer = raftServer;
+    this.timeout = timeout;
+  }
+
+  @Override
+  public CompletableFuture<LogSlice> next() {
+    EmbeddedRaftServer open = raftServer;
+    if (open == null) {
+      return CompletableFuture.failedFuture(
+          new LogUnavailableException("the Raft log is not running"));
+    }
+    return open.readLogOnRaftThread(from -> readSlice(from, open.commitIndex()))
+        .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private LogSlice readSlice(RaftLog from, long commitIndex) {
+    RaftLogReader currentReader = reader;
+    if (currentReader == null) {
+      currentReader = from.openReader(1, JournalReader.Mode.ALL);
+      reader = currentReader;
+    }
+    List<LoggedEntry> entries = new ArrayList<>();
+    long begin = currentReader.getNextIndex();
+    int bytes = 0;
+    int entriesRead = 0;
+    while (bytes < MAX_SLICE_BYTES
+        && entriesRead < MAX_SLICE_ENTRIES
+        && currentReader.getNextIndex() <= commitIndex
+        && currentReader.hasNext()) {
+      Indexed<RaftLogEntry> next = currentReader.next();
+      entriesRead++;
+      bytes += next.size();
+      if (next.entry() instanceof CommandEntry command
+          && command.operation().id().id().equals(StateMachineService.APPLY.id())) {
+        entries.add(
+            new LoggedEntry(next.index(), command.timestamp(), command.operation().value()));
+      }
+    }
+    boolean more = currentReader.hasNext() && currentReader.getNextIndex() <= commitIndex;
+    return new LogSlice(begin, currentReader.getNextIndex(), !more, entries);
+  }
+
+  @Override
+  public void close() {
+    if (raftServer == null) {
+      return;
+    }
+    var unused =
+        raftServer.readLogOnRaftThread(
+            from -> {
+              RaftLogReader currentReader = reader;
+              reader = null;
+              if (currentReader != null) {
+                currentReader.close();
+              }
+              return true;
+            });
+  }
+}

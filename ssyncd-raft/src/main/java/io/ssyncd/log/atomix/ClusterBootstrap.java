@@ -1,0 +1,202 @@
+package io.ssyncd.log.atomix;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.net.Transport;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Forms or joins a cluster when this member starts without a Raft log. It polls the configured
+ * members until one of these cases applies:
+ *
+ * <ul>
+ *   <li>A majority, including this member, has no log, and no reachable member has one. These
+ *       members form a new cluster from the configuration.
+ *   <li>Another member has a log and lists this member. This member adopts that member list and
+ *       copies the log. If it is already a voter, it has lost its data directory and first needs
+ *       responses from enough other voters, see {@link LostLogGuard}.
+ * </ul>
+ *
+ * <p>A member that is not listed, or gets no responses, keeps polling and never forms a cluster
+ * alone. Runs on the thread of {@link RaftPeerProber}.
+ */
+final class ClusterBootstrap {
+  private static final Logger log = LoggerFactory.getLogger(ClusterBootstrap.class);
+
+  private static final String SUBJECT = "ssyncd-meet";
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
+  private static final byte[] NONE = new byte[0];
+
+  private final LogConfig config;
+  private final Transport transport;
+  private final Membership membership;
+  private final EmbeddedRaftServer raftServer;
+  private final ScheduledExecutorService thread;
+  private final Map<String, ClusterInfo> responses = new HashMap<>();
+  private volatile boolean admitted;
+  private volatile @Nullable String waitReason;
+
+  ClusterBootstrap(
+      LogConfig config,
+      Transport transport,
+      Membership membership,
+      EmbeddedRaftServer raftServer,
+      ScheduledExecutorService thread) {
+    this.config = config;
+    this.transport = transport;
+    this.membership = membership;
+    this.raftServer = raftServer;
+    this.thread = thread;
+  }
+
+  /**
+   * Starts serving cluster state requests. If this member has no Raft log, also starts forming or
+   * joining a cluster.
+   */
+  void start() {
+    transport.registerHandler(
+        SUBJECT,
+        (from, bytes) -> raftServer.joinState().clusterInfo().thenApply(ClusterInfo::encode));
+    if (raftServer.joinState().hasJoined()) {
+      admitted = true;
+    } else if (config.members().size() == 1) {
+      completeJoin(null, LastEntry.EMPTY, 0);
+    } else {
+      thread.execute(this::pollMembers);
+    }
+  }
+
+  void stop() {
+    transport.unregisterHandler(SUBJECT);
+  }
+
+  /**
+   * Returns why this member cannot join its cluster yet, or null if it has joined or no peer has
+   * responded.
+   */
+  @Nullable String waitReason() {
+    return admitted ? null : waitReason;
+  }
+
+  /** Returns whether this member has formed or joined its cluster. */
+  boolean hasJoined() {
+    return admitted;
+  }
+
+  private void pollMembers() {
+    if (admitted || thread.isShutdown()) {
+      return;
+    }
+    List<String> others = otherMembers(membership.roster().members().keySet());
+    responses.keySet().retainAll(others);
+    for (String other : others) {
+      var unused =
+          transport
+              .sendRequest(other, SUBJECT, NONE, RESPONSE_TIMEOUT)
+              .whenCompleteAsync((bytes, error) -> onResponse(other, bytes), thread);
+    }
+    var unused =
+        thread.schedule(this::pollMembers, POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private List<String> otherMembers(Iterable<String> members) {
+    List<String> others = new ArrayList<>();
+    members.forEach(
+        member -> {
+          if (!member.equals(config.member())) {
+            others.add(member);
+          }
+        });
+    return others;
+  }
+
+  private void onResponse(String other, byte @Nullable [] bytes) {
+    if (admitted) {
+      return;
+    }
+    try {
+      if (bytes == null) {
+        responses.remove(other);
+      } else {
+        responses.put(other, ClusterInfo.decode(bytes));
+        formOrJoinCluster();
+      }
+    } catch (IllegalArgumentException e) {
+      log.warn("Ignoring an invalid response from {}: {}.", other, e.getMessage());
+    } catch (RuntimeException e) {
+      log.error("This member failed to join its cluster.", e);
+    }
+  }
+
+  private void formOrJoinCluster() {
+    ClusterInfo newestInfo =
+        responses.values().stream()
+            .filter(ClusterInfo::formed)
+            .max(Comparator.comparing((ClusterInfo one) -> one.configuration().index()))
+            .orElse(null);
+    if (newestInfo != null) {
+      join(newestInfo);
+    } else if (responses.size() + 1 > config.members().size() / 2) {
+      log.info("{} is forming a new cluster with {}.", config.member(), responses.keySet());
+      completeJoin(null, LastEntry.EMPTY, 0);
+    }
+  }
+
+  private void join(ClusterInfo newestInfo) {
+    membership.adopt(newestInfo.roster());
+    String self = config.member();
+    if (!newestInfo.configuration().types().containsKey(self)) {
+      waitReason = self + " is not a member of this cluster yet";
+    } else if (!newestInfo.configuration().isVoter(self)) {
+      log.info("{} was added to the cluster and is copying the Raft log from the leader.", self);
+      completeJoin(newestInfo, LastEntry.EMPTY, newestInfo.term());
+    } else {
+      rejoinAsVoter(newestInfo);
+    }
+  }
+
+  private void rejoinAsVoter(ClusterInfo newestInfo) {
+    List<String> voters = otherMembers(newestInfo.configuration().voters());
+    int needed = Math.min(voters.size(), (voters.size() + 1) / 2 + 1);
+    List<ClusterInfo> voterResponses =
+        voters.stream().map(responses::get).filter(java.util.Objects::nonNull).toList();
+    if (voterResponses.size() < needed) {
+      waitReason =
+          String.format(
+              "%s is new or has lost its Raft log, so it waits until %d of the members %s are"
+                  + " reachable (reachable now: %d)",
+              config.member(), needed, voters, voterResponses.size());
+      return;
+    }
+    LastEntry catchUpTarget =
+        voterResponses.stream()
+            .map(ClusterInfo::lastEntry)
+            .max(Comparator.naturalOrder())
+            .orElse(LastEntry.EMPTY);
+    long term = voterResponses.stream().mapToLong(ClusterInfo::term).max().orElse(0);
+    log.info(
+        "{} is rejoining with an empty Raft log. It votes normally again once it has copied the log"
+            + " up to entry {}.",
+        config.member(),
+        catchUpTarget.index());
+    completeJoin(newestInfo, catchUpTarget, term);
+  }
+
+  private void completeJoin(@Nullable ClusterInfo clusterInfo, LastEntry catchUpTarget, long term) {
+    admitted = true;
+    waitReason = null;
+    raftServer
+        .joinState()
+        .join(clusterInfo == null ? null : clusterInfo.configuration(), catchUpTarget, term);
+  }
+}

@@ -1,0 +1,388 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
+import io.atomix.protocols.raft.storage.log.RaftLog;
+import io.atomix.utils.concurrent.Scheduled;
+import io.atomix.utils.concurrent.ThreadModel;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.net.Transport;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * An Atomix Raft server, assembled from Atomix's internal classes. The public builder is
+ * unsuitable, because its server waits for other members at startup and cannot be stopped until it
+ * has found them.
+ *
+ * <p>All server state is confined to the Raft thread. {@link #view()} returns an immutable copy for
+ * other threads.
+ */
+final class EmbeddedRaftServer {
+  private static final Logger log = LoggerFactory.getLogger(EmbeddedRaftServer.class);
+
+  private static final int SERVICE_THREADS = 2;
+  private static final Duration TAKEOVER_REQUEST_WINDOW = Duration.ofSeconds(7);
+  private static final Duration TICK_INTERVAL = Duration.ofMillis(50);
+
+  private final ServerContext context;
+  private final Ledgers ledgers;
+  private final GuardedLogWriter.Guards guards;
+  private final ServerThread thread;
+  private final SnapshotTaker snapshots;
+  private final JoinState joinState;
+  private final ElectionEligibility eligibility;
+  private final Reconfiguration reconfiguration;
+  private final MemberChangeValidator changeValidator;
+  private final Consumer<RaftView> onView;
+  private final String name;
+  private final RaftStateReader server;
+  private final PeriodicRaftTasks periodicTasks;
+  private volatile RaftView view = RaftView.NONE;
+  private volatile boolean started;
+  private volatile long lastProgressNanos;
+  private volatile long takeoverRequestedNanos =
+      System.nanoTime() - TAKEOVER_REQUEST_WINDOW.toNanos();
+
+  /** Accessed only on the Raft thread. */
+  private boolean closed;
+
+  private @Nullable Scheduled tickSchedule;
+
+  /**
+   * The collaborators of the Raft server.
+   *
+   * @param lastContact records the last Raft contact with each member
+   * @param isReachable whether a member responds to probes, which bypass the Raft log
+   * @param submitOperation proposes an operation from this member
+   * @param onView called on the Raft thread when the role, leader or term changes
+   */
+  record Dependencies(
+      Transport transport,
+      StateMachineServiceType type,
+      LocalServer local,
+      Membership membership,
+      LastContactTracker lastContact,
+      Ledgers ledgers,
+      GuardedLogWriter.Guards guards,
+      Predicate<String> isReachable,
+      Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
+      Consumer<RaftView> onView) {}
+
+  /**
+   * Opens the log files without contacting any other member.
+   *
+   * @throws RuntimeException if Atomix cannot read the files
+   */
+  EmbeddedRaftServer(LogConfig config, AtomixTuning tuning, Dependencies dependencies) {
+    LogFiles files = new LogFiles(config);
+    name = config.member();
+    Membership membership = dependencies.membership();
+    onView = dependencies.onView();
+    ledgers = dependencies.ledgers();
+    guards = dependencies.guards();
+    LostLogGuard lostLog = new LostLogGuard(config);
+    GuardedProtocol protocol =
+        new GuardedProtocol(
+            new RaftServerCommunicator(
+                LogFiles.PREFIX,
+                WireFormat.serializer(),
+                new RaftMessaging(
+                    dependencies.transport(),
+                    RequestTimeout.forElectionTimeout(config.electionTimeout()))),
+            dependencies.local(),
+            dependencies.lastContact(),
+            dependencies.guards().syncer());
+    context =
+        new ServerContext(
+            config.member(),
+            MemberId.from(config.member()),
+            membership,
+            protocol,
+            files.buildStorage(tuning.segmentBytes()),
+            dependencies.type(),
+            ThreadModel.SHARED_THREAD_POOL.factory(
+                "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
+            dependencies.ledgers().votes(),
+            dependencies.guards());
+    OwnFiles.close(
+        config.directory()); // Atomix creates its files with permissions that let other users read
+    // them.
+    context.setElectionTimeout(config.electionTimeout());
+    context.setHeartbeatInterval(config.heartbeat());
+    context.setSessionTimeout(tuning.sessionTimeout());
+    thread = new ServerThread(context);
+    ConfigurationTracker configurations = new ConfigurationTracker(config, context);
+    CommitIndexNotifier commitNotifier =
+        new CommitIndexNotifier(context, protocol::sendUntrackedAppend);
+    eligibility =
+        new ElectionEligibility(
+            context,
+            configurations,
+            lostLog,
+            () -> !membership.includesLocalMember(),
+            commitNotifier,
+            dependencies.lastContact());
+    protocol.attach(eligibility);
+    context.setCommitListener(commitNotifier::onCommit);
+    joinState =
+        new JoinState(
+            context, thread, configurations, lostLog, eligibility, membership, this::refreshView);
+    reconfiguration =
+        new Reconfiguration(
+            config,
+            context,
+            membership,
+            dependencies.local(),
+            dependencies.lastContact(),
+            dependencies.submitOperation());
+    changeValidator =
+        new MemberChangeValidator(config, membership, reconfiguration, dependencies.lastContact());
+    snapshots =
+        new SnapshotTaker(
+            context, dependencies.type().replica(), files, tuning.compactBytes(), guards.halt());
+    server =
+        new RaftStateReader(
+            context, () -> started && !joinState.hasJoined(), snapshots::lastOwnSnapshotIndex);
+    LeakedReaderCloser readers = new LeakedReaderCloser(context);
+    LivenessWatchdog liveness =
+        new LivenessWatchdog(
+            context,
+            dependencies.lastContact(),
+            dependencies.isReachable(),
+            () ->
+                eligibility.mayStandForElection()
+                    && dependencies.transport().membershipRejection() == null);
+    CommitCheck commits =
+        new CommitCheck(context, dependencies.lastContact(), eligibility.leaderAppender());
+    CheckQuorum quorum =
+        new CheckQuorum(
+            context,
+            () ->
+                dependencies
+                    .lastContact()
+                    .hadQuorumContactWithin(server.voters(), name, config.electionTimeout()),
+            System.nanoTime());
+    periodicTasks =
+        new PeriodicRaftTasks(guards.counters().failedTicks)
+            .add("check the commit index", commits::tick)
+            .add("update the cluster view", this::refreshView)
+            .add("check that a leader exists", liveness::tick)
+            .add("check the leader's quorum", () -> quorum.tick(System.nanoTime()))
+            .add("update the log readers", readers::tick)
+            .add("advance the leader's log reader", () -> LeaderLogReader.advance(context))
+            .add("take snapshots", snapshots::tick)
+            .add("apply membership changes", reconfiguration::tick)
+            .add("record acknowledged entries", this::recordAcknowledgedIndex);
+  }
+
+  /**
+   * Starts the periodic tasks. If this member has already joined a cluster, it also starts taking
+   * part in Raft.
+   */
+  void start(Duration timeout) throws TimeoutException {
+    context.addRoleChangeListener(role -> refreshView());
+    context.getCluster().addLeaderElectionListener(member -> refreshView());
+    thread.runAndWait(
+        () -> {
+          // Restore the latest term in which this member voted or acknowledged entries, even if
+          // Atomix's metadata file was lost (Raft paper, Figure 2).
+          context.setTerm(ledgers.highestTerm());
+          lastProgressNanos = System.nanoTime();
+          started = true;
+          if (joinState.hasJoined()) {
+            context.transition(context.getCluster().getMember().getType());
+          }
+          tickSchedule =
+              context.getThreadContext().schedule(TICK_INTERVAL, TICK_INTERVAL, periodicTasks::run);
+          refreshView();
+        },
+        timeout);
+  }
+
+  JoinState joinState() {
+    return joinState;
+  }
+
+  /**
+   * Returns the validator for membership changes, which must be called through {@link
+   * #callOnRaftThread}.
+   */
+  MemberChangeValidator changeValidator() {
+    return changeValidator;
+  }
+
+  /** Proposes a membership change, and completes when the change is committed. */
+  CompletableFuture<Void> propose(MemberListChange change) {
+    return reconfiguration.propose(change);
+  }
+
+  /**
+   * Runs a task that reads the log on the Raft thread, where no segment can be closed concurrently.
+   *
+   * @return the task's result; fails with {@link LogUnavailableException} if the log is closed
+   */
+  <T> CompletableFuture<T> readLogOnRaftThread(Function<RaftLog, T> task) {
+    return eligibility
+        .callOnRaftThread(
+            () -> closed ? Optional.<T>empty() : Optional.of(task.apply(context.getLog())))
+        .thenCompose(
+            done ->
+                done.map(CompletableFuture::completedFuture)
+                    .orElseGet(
+                        () ->
+                            CompletableFuture.failedFuture(
+                                new LogUnavailableException("the Raft log is closed"))));
+  }
+
+  /** Runs a task on the Raft thread. A null result becomes an empty optional. */
+  <T> CompletableFuture<Optional<T>> callOnRaftThread(Supplier<@Nullable T> task) {
+    return eligibility.callOnRaftThread(() -> Optional.ofNullable(task.get()));
+  }
+
+  private void recordAcknowledgedIndex() {
+    try {
+      guards.ledger().recordIfSyncDisabled();
+    } catch (IOException e) {
+      throw guards.halt().halt("cannot record the last acknowledged log entry on disk: " + e, e);
+    }
+  }
+
+  private void refreshView() {
+    lastProgressNanos = System.nanoTime();
+    RaftView now = server.readView();
+    if (!now.equals(view)) {
+      view = now;
+      onView.accept(now);
+    }
+  }
+
+  RaftView view() {
+    return view;
+  }
+
+  /**
+   * Returns the time since the Raft thread last refreshed the server's state, or zero if the server
+   * is not running.
+   */
+  Duration timeSinceLastProgress() {
+    return started ? Duration.ofNanos(System.nanoTime() - lastProgressNanos) : Duration.ZERO;
+  }
+
+  long commitIndex() {
+    return context.getCommitIndex();
+  }
+
+  /**
+   * Returns the log index up to which the replicated state is complete, see {@link
+   * RaftStateReader#appliedIndex}.
+   */
+  long appliedIndex(long tableIndex) {
+    return server.appliedIndex(tableIndex);
+  }
+
+  /** Returns the names of the voting members. */
+  List<String> voters() {
+    return server.voters();
+  }
+
+  /**
+   * Asks the current leader to step down and stands for election, see {@link LeadershipTakeover}.
+   */
+  CompletableFuture<Void> takeOverLeadership() {
+    takeoverRequestedNanos = System.nanoTime();
+    return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
+        ? new LeadershipTakeover(context).becomeLeader()
+        : CompletableFuture.failedFuture(
+            new IllegalStateException("this member is not a voter yet"));
+  }
+
+  /**
+   * Returns whether {@link #takeOverLeadership} was called recently enough to have caused the
+   * latest election.
+   */
+  boolean wasTakeoverRequested() {
+    return System.nanoTime() - takeoverRequestedNanos < TAKEOVER_REQUEST_WINDOW.toNanos();
+  }
+
+  /**
+   * Requests a snapshot regardless of the log's size, see {@link SnapshotTaker#requestSnapshot}.
+   */
+  CompletableFuture<Void> takeSnapshot(Runnable appendNoOp) {
+    return snapshots.requestSnapshot(appendNoOp);
+  }
+
+  /**
+   * Stops the server and closes its files. A failed shutdown step is logged, and the remaining
+   * steps still run.
+   */
+  void stop(Duration timeout) {
+    ShutdownSequence shutdown = new ShutdownSequence("the Raft server of " + name);
+    shutDownOnRaftThread(
+        shutdown,
+        () ->
+            closeFiles(
+                shutdown
+                    .runStep("the periodic tasks", this::stopPeriodicTasks)
+                    .runStep("the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
+        timeout);
+    shutdown.runStep("the cluster view", () -> onView.accept(view)).finish();
+  }
+
+  /** Closes the files immediately, without an orderly transition to the inactive Raft role. */
+  void abort(Duration timeout) {
+    ShutdownSequence shutdown = new ShutdownSequence("the Raft server of " + name);
+    shutDownOnRaftThread(shutdown, () -> closeFiles(shutdown), timeout);
+    shutdown.finish();
+  }
+
+  private void shutDownOnRaftThread(
+      ShutdownSequence shutdown, Runnable closeTask, Duration timeout) {
+    shutdown.runStep(
+        "the Raft thread",
+        () -> {
+          try {
+            thread.runAndWait(closeTask, timeout);
+          } catch (TimeoutException e) {
+            log.warn("The Raft server's thread did not stop within {} ms.", timeout.toMillis());
+          }
+        });
+    snapshots.stop();
+    view = RaftView.NONE;
+  }
+
+  private void stopPeriodicTasks() {
+    started = false;
+    if (tickSchedule != null) {
+      tickSchedule.cancel();
+    }
+  }
+
+  /**
+   * Must run on the Raft thread, because closing unmaps the log segments and a concurrent read
+   * would crash the process.
+   */
+  private void closeFiles(ShutdownSequence shutdown) {
+    closed = true;
+    shutdown
+        .runStep("the Raft membership", context.getCluster()::close)
+        .runStep("the Raft files", context::close)
+        .runStep("the log segment preallocator", guards.preallocator()::close);
+  }
+}

@@ -1,0 +1,93 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogRefusedException;
+import java.io.UncheckedIOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Rewrites the stored membership to a single-member cluster before the log is opened, so that an
+ * operator can continue with one survivor. The log is unchanged, so terms and indexes keep
+ * increasing. All its entries become committed, because this member alone is now a majority.
+ *
+ * <p>This violates Raft's membership rules (Raft paper, section 6), because the former members
+ * could still form a majority. It is safe only with a new cluster name, which makes old and new
+ * members reject each other.
+ */
+final class ForceNewCluster {
+  private static final Logger log = LoggerFactory.getLogger(ForceNewCluster.class);
+
+  private ForceNewCluster() {}
+
+  /**
+   * Rewrites the membership files. The operation is idempotent, so it can be repeated after a
+   * crash.
+   *
+   * @param lastLogIndex the last index of the log
+   * @throws LogRefusedException if the files cannot be read or written
+   */
+  static void apply(LogConfig config, long lastLogIndex) throws LogRefusedException {
+    try {
+      ChecksummedFile members =
+          new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
+      byte[] storedRoster = members.read();
+      MemberList before =
+          storedRoster == null ? MemberList.of(config) : MemberList.decode(storedRoster);
+      ChecksummedFile copy = ConfigurationFile.backupFile(config.directory());
+      byte[] storedConfiguration = copy.read();
+      if (storedConfiguration == null) {
+        return; // This member never belonged to a cluster, so there is no membership to rewrite.
+      }
+      Serializer serializer = Serializer.using(RaftTypes.STORAGE);
+      Configuration raft = serializer.decode(storedConfiguration);
+      // The new member list must supersede every membership change that is already in the log.
+      long index = Math.max(lastLogIndex, Math.max(raft.index(), before.index()));
+      TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
+      self.put(config.member(), config.self());
+      members.write(new MemberList(index, self).encode());
+      Instant now = Instant.now();
+      RaftMember voter =
+          new DefaultRaftMember(MemberId.from(config.member()), RaftMember.Type.ACTIVE, now);
+      byte[] singleMemberConfiguration =
+          serializer.encode(
+              new Configuration(
+                  index, raft.term(), now.toEpochMilli(), new ArrayList<>(List.of(voter))));
+      ConfigurationFile.replace(config.directory(), singleMemberConfiguration);
+      ChecksummedFile catchUpFile =
+          new ChecksummedFile(config.directory(), LostLogGuard.FILE, LostLogGuard.MAX_BYTES);
+      boolean wasVoter =
+          raft.members().stream()
+              .anyMatch(
+                  member ->
+                      member.memberId().id().equals(config.member())
+                          && member.getType() == RaftMember.Type.ACTIVE);
+      if (!wasVoter || catchUpFile.read() != null) {
+        log.warn(
+            "{} had not finished copying the Raft log from the other members. The missing log"
+                + " entries are lost.",
+            config.member());
+      }
+      catchUpFile.delete();
+      FirstPeerAutoJoin.firstPeerFile(config).delete();
+      log.warn(
+          "{} continues as the only member of cluster {} from log entry {}. The previous members"
+              + " were {}.",
+          config.member(),
+          config.cluster(),
+          index,
+          before.members().keySet());
+    } catch (UncheckedIOException | IllegalArgumentException e) {
+      throw new LogRefusedException(String.valueOf(e.getMessage()), e);
+    }
+  }
+}

@@ -1,0 +1,379 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.cluster.MemberId;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogListener;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.LogWarning;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportIdentity;
+import io.ssyncd.log.concurrent.Threads;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Creates, starts and stops all components of the local Raft member, and reports their status. */
+final class LocalRaftMember {
+  private static final Logger log = LoggerFactory.getLogger(LocalRaftMember.class);
+
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration DISK_CHECK_INTERVAL = Duration.ofMillis(250);
+
+  private final LogConfig config;
+  private final AtomixTuning tuning;
+  private final Transport transport;
+  private final Ledgers ledgers;
+  private final ScheduledExecutorService proposalThread;
+  private final ScheduledExecutorService syncThread;
+  private final ScheduledExecutorService listenerThread;
+  private final LogListenerNotifier listenerNotifier;
+  private final LeaderChangeLogger leaderChangeLogger;
+  private final LastContactTracker lastContact = new LastContactTracker();
+  private final AtomicBoolean stopped = new AtomicBoolean();
+  private final DiskSpaceMonitor diskSpaceMonitor;
+  final LogCounters counters = new LogCounters();
+  private volatile RaftView lastView = RaftView.NONE;
+  private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
+  final ScheduledExecutorService probeThread;
+  final AppliedIndex applied;
+  final RaftPeerProber peers;
+  final DirectMemberRequests directRequests;
+  private final Membership membership;
+  private final ClusterBootstrap clusterBootstrap;
+  private final MemberChangeClient changeClient;
+  final EmbeddedRaftServer raftServer;
+  private final ClusterStatus status;
+  final ProposalPipeline proposals;
+
+  /**
+   * Opens the log files without contacting any other member.
+   *
+   * @param disk syncs the log before entries are acknowledged, or null if fsync is disabled
+   * @param transport an already listening transport; this member stops it, but the caller must if
+   *     the constructor throws
+   * @param logEnd the position of the last log entry
+   * @param ledgers the vote and acknowledgement files; this member closes them, but the caller must
+   *     if the constructor throws
+   * @throws RuntimeException if Atomix cannot read the files
+   */
+  LocalRaftMember(
+      LogConfig config,
+      AtomixTuning tuning,
+      Transport transport,
+      LogSyncer.@Nullable Disk disk,
+      Ledgers ledgers,
+      LogEnd logEnd,
+      StateMachine machine,
+      LogListener listener) {
+    this.config = config;
+    this.tuning = tuning;
+    this.transport = transport;
+    this.ledgers = ledgers;
+    proposalThread = newSingleThreadScheduler("ssyncd-line-" + config.member());
+    probeThread = newSingleThreadScheduler("ssyncd-peers-" + config.member());
+    syncThread = newSingleThreadScheduler("ssyncd-sync-" + config.member());
+    listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
+    listenerNotifier = new LogListenerNotifier(listener, listenerThread);
+    leaderChangeLogger = new LeaderChangeLogger(config.member(), this::isInContact);
+    applied = new AppliedIndex(proposalThread);
+    membership = new Membership(config);
+    peers = new RaftPeerProber(config, transport, probeThread);
+    directRequests = new DirectMemberRequests(transport);
+    membership.addChangeListener(this::onMembersChanged);
+    onMembersChanged(membership.roster());
+    FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
+    StateMachineServiceType type =
+        new StateMachineServiceType(new StateMachineAdapter(machine, applied, membership, halt));
+    LocalServer local = new LocalServer();
+    diskSpaceMonitor =
+        new DiskSpaceMonitor(
+            new FreeSpace(config.directory(), tuning.minFreeBytes()),
+            this::transferLeadership,
+            halt);
+    AckRecordingDisk ledger = new AckRecordingDisk(disk, logEnd, ledgers.acks());
+    LogSyncer syncer = new LogSyncer(disk == null ? null : ledger, syncThread, halt, counters);
+    SegmentPreallocator preallocator =
+        new SegmentPreallocator(config.directory(), LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES);
+    proposals =
+        new ProposalPipeline(
+            new ClientSessionRequests(
+                local, MemberId.from(config.member()), type, tuning.sessionTimeout()),
+            proposalThread,
+            () -> lastView.leader() != null,
+            counters,
+            ReplicatedLog.MAX_WAITING,
+            tuning.sessionTimeout());
+    raftServer =
+        new EmbeddedRaftServer(
+            config,
+            tuning,
+            new EmbeddedRaftServer.Dependencies(
+                transport,
+                type,
+                local,
+                membership,
+                lastContact,
+                ledgers,
+                new GuardedLogWriter.Guards(preallocator, logEnd, ledger, syncer, counters, halt),
+                peers::isReachable,
+                proposals::submit,
+                this::onViewChanged));
+    status =
+        new ClusterStatus(
+            config, tuning.proposalTimeout(), membership, raftServer, peers, lastContact, applied);
+    clusterBootstrap = new ClusterBootstrap(config, transport, membership, raftServer, probeThread);
+    changeClient = new MemberChangeClient(config, this, transport);
+  }
+
+  private void onMembersChanged(MemberList roster) {
+    Map<String, TransportIdentity.Endpoint> endpoints = new HashMap<>();
+    roster
+        .members()
+        .forEach(
+            (name, at) ->
+                endpoints.put(name, new TransportIdentity.Endpoint(at.host(), at.port())));
+    transport.setMembers(endpoints);
+    peers.setMembers(endpoints.keySet());
+  }
+
+  /** Starts the Raft server and all background tasks. */
+  void start() throws TimeoutException {
+    var unused =
+        listenerThread.scheduleWithFixedDelay(
+            diskSpaceMonitor,
+            DISK_CHECK_INTERVAL.toMillis(),
+            DISK_CHECK_INTERVAL.toMillis(),
+            TimeUnit.MILLISECONDS);
+    proposals.start();
+    peers.start(tuning.probeInterval(), raftServer::takeOverLeadership);
+    changeClient.start();
+    raftServer.start(tuning.startTimeout());
+    clusterBootstrap.start();
+    if (config.pairing().isPresent()) {
+      transport.enableJoinRequests(
+          new FirstPeerAutoJoin(config, membership, this::changeWithoutForce));
+    }
+    log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
+  }
+
+  /**
+   * Sends a membership change to the leader. Fails if the local member is not part of the cluster.
+   */
+  CompletableFuture<Void> changeMembership(MemberListChange change, boolean force) {
+    String nonMemberReason = nonMemberReason();
+    return nonMemberReason == null
+        ? changeClient.request(change, force)
+        : CompletableFuture.failedFuture(new LogUnavailableException(nonMemberReason));
+  }
+
+  CompletableFuture<Void> changeWithoutForce(MemberListChange change) {
+    return changeMembership(change, /* force= */ false);
+  }
+
+  /**
+   * Sets the ranking of successors for automatic leadership transfers, see {@link
+   * ReplicatedLog#preferHeirs}.
+   */
+  void setSuccessorRanking(Comparator<LogMember> newRanking) {
+    successorRanking = newRanking;
+  }
+
+  Comparator<LogMember> successorRanking() {
+    return successorRanking;
+  }
+
+  /** Returns whether the local copy of the member list contains the name. */
+  boolean isMember(String name) {
+    return membership.roster().contains(name);
+  }
+
+  /**
+   * Returns why another member is unreachable, or null if no failure is known. See {@link
+   * ReplicatedLog#failure}.
+   */
+  @Nullable String connectionFailure(String member) {
+    String failure = transport.connectionFailure(member);
+    RaftPeer peer = peers.peer(member);
+    LogConfig.MemberAddress address = membership.roster().members().get(member);
+    if (peer == null || address == null || !peer.isOutboundBlocked()) {
+      return failure;
+    }
+    return (failure == null ? "the other member does not respond" : failure)
+        + "; connections from the other member to this host work, so check whether a firewall on"
+        + " either host blocks port "
+        + address.port()
+        + " in one direction";
+  }
+
+  /**
+   * Returns why the local member is not part of its cluster, or null if no reason is known. See
+   * {@link ReplicatedLog#outside}.
+   */
+  @Nullable String nonMemberReason() {
+    String self = config.member();
+    if (!membership.includesLocalMember()) {
+      return self
+          + " was removed from the cluster and no longer replicates; to add it again, run"
+          + " `ssyncdctl member add "
+          + self
+          + " "
+          + config.self().text()
+          + "` on a current member";
+    }
+    String refused = transport.membershipRejection();
+    if (refused == null || raftServer.view().leader() != null) {
+      return clusterBootstrap.waitReason();
+    }
+    if (transport.isClusterDissolved()) {
+      return refused
+          + "; this member's former cluster "
+          + config.cluster()
+          + " no longer exists; to join the new cluster, restart this member with an empty"
+          + " directory in place of "
+          + config.directory();
+    }
+    return refused
+        + "; this host was removed or has not been added yet; to add it, run `ssyncdctl member add "
+        + self
+        + " "
+        + config.self().text()
+        + (config.self().witness() ? " --witness" : "")
+        + "` on a current member";
+  }
+
+  private void onViewChanged(RaftView view) {
+    lastView = view;
+    proposals.onLeaderChanged();
+    leaderChangeLogger.update(view);
+    listenerNotifier.onViewChanged(view);
+  }
+
+  /**
+   * Returns whether the given leader was in contact so recently that no pre-vote against it could
+   * have succeeded.
+   */
+  private boolean isInContact(String leader) {
+    Duration window = LeaderStickiness.contactWindow(config.electionTimeout(), config.heartbeat());
+    return leader.equals(config.member())
+        ? lastContact.hadQuorumContactWithin(raftServer.voters(), leader, config.electionTimeout())
+        : lastContact.hadContactWithin(leader, window);
+  }
+
+  private void transferLeadership() {
+    new LeadershipTransfer(config, this).transferToBestSuccessor(TRANSFER_TIMEOUT);
+  }
+
+  private void onHalt(String reason) {
+    try {
+      listenerNotifier.notifyHalted(reason);
+    } finally {
+      stop("the Raft log has halted: " + reason);
+    }
+  }
+
+  LogStatus status() {
+    return status.status();
+  }
+
+  List<LogMember> members() {
+    return status.members();
+  }
+
+  Map<String, Long> counters() {
+    Map<String, Long> all = new LinkedHashMap<>();
+    counters.snapshot().forEach((name, count) -> all.put("log_" + name, count));
+    transport.counters().snapshot().forEach((name, count) -> all.put("net_" + name, count));
+    return all;
+  }
+
+  List<LogWarning> warnings() {
+    List<LogWarning> all = new ArrayList<>(transport.warnings());
+    diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
+    List<String> blocked = peers.membersBlockedInbound();
+    if (!blocked.isEmpty()) {
+      all.add(
+          new LogWarning(
+              "inbound-blocked",
+              String.join(" and ", blocked)
+                  + " cannot connect to this host on port "
+                  + config.self().port()
+                  + ", although connections in the opposite direction work. Replication or the next"
+                  + " election can fail. Allow that TCP port in the firewalls of this host and of"
+                  + " each member named here."));
+    }
+    return all;
+  }
+
+  boolean isStopped() {
+    return stopped.get();
+  }
+
+  /**
+   * Stops all components, unless they are already stopped. On return, the port and directory are
+   * free for reuse, even if another thread started the shutdown after a fatal error.
+   */
+  void stop(String reason) {
+    stopOnce(reason, () -> raftServer.stop(STOP_TIMEOUT));
+  }
+
+  /** Like {@link #stop}, but aborts the Raft server instead of shutting it down cleanly. */
+  void abort(String reason) {
+    stopOnce(reason, () -> raftServer.abort(STOP_TIMEOUT));
+  }
+
+  private void stopOnce(String reason, Runnable stopServer) {
+    synchronized (stopped) {
+      if (stopped.compareAndSet(false, true)) {
+        stopComponents(reason, stopServer);
+      }
+    }
+  }
+
+  private void stopComponents(String reason, Runnable stopServer) {
+    Throwable unused =
+        new ShutdownSequence("the Raft log of " + config.member())
+            .runStep("the pending requests", () -> proposals.close(reason))
+            .runStep("the member probes", peers::stop)
+            .runStep("the membership change client", changeClient::stop)
+            .runStep("the join procedure", clusterBootstrap::stop)
+            .runStep("the Raft server", stopServer::run)
+            .runStep("the network transport", () -> transport.stop(STOP_TIMEOUT))
+            .runStep("the probe thread", probeThread::shutdownNow)
+            .runStep("the proposal thread", proposalThread::shutdown)
+            .runStep("the disk sync thread", syncThread::shutdown)
+            .runStep("the vote and acknowledgement files", ledgers::close)
+            .runStep("the listener thread", listenerThread::shutdown)
+            .finish();
+    log.info("{} stopped: {}.", config.member(), reason);
+  }
+
+  private static ScheduledExecutorService newSingleThreadScheduler(String name) {
+    ScheduledThreadPoolExecutor thread =
+        new ScheduledThreadPoolExecutor(1, Threads.daemonFactory(name));
+    thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+    thread.setContinueExistingPeriodicTasksAfterShutdownPolicy(false);
+    thread.setRemoveOnCancelPolicy(true);
+    return thread;
+  }
+}

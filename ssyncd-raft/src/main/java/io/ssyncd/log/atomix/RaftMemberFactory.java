@@ -1,0 +1,158 @@
+package io.ssyncd.log.atomix;
+
+import com.esotericsoftware.kryo.Kryo;
+import io.atomix.utils.time.LogicalTimestamp;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogListener;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportIdentity;
+import io.ssyncd.log.tls.CredentialsException;
+import java.io.IOException;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Prepares the local member for startup: checks its directory, opens its files and binds its port.
+ * On failure, it reports the cause and releases all resources.
+ */
+final class RaftMemberFactory {
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+
+  private final LogConfig config;
+  private final AtomixTuning tuning;
+  private final PartitionFilter partitionFilter;
+  private final LogSyncer.@Nullable Disk disk;
+
+  /**
+   * @param disk syncs the log before entries are acknowledged, or null if fsync is disabled
+   */
+  RaftMemberFactory(
+      LogConfig config,
+      AtomixTuning tuning,
+      PartitionFilter partitionFilter,
+      LogSyncer.@Nullable Disk disk) {
+    this.config = config;
+    this.tuning = tuning;
+    this.partitionFilter = partitionFilter;
+    this.disk = disk;
+  }
+
+  /**
+   * Creates the local member without contacting any other member.
+   *
+   * @throws LogRefusedException if the directory, the free disk space, the address or the JVM
+   *     prevents the start
+   */
+  LocalRaftMember open(StateMachine machine, LogListener listener) throws LogRefusedException {
+    requireUnsafe();
+    LogFiles files = new LogFiles(config);
+    files.ensureWritableDirectory();
+    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes());
+    requireFreeSpace(space);
+    Ledgers ledgers = Ledgers.open(config.directory());
+    try {
+      long last = files.verifyAndRecover(ledgers);
+      if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
+        ForceNewCluster.apply(config, last);
+      }
+      return open(ledgers, new LogEnd(ledgers.acks().term(), last), machine, listener);
+    } catch (LogRefusedException | RuntimeException e) {
+      ledgers.close();
+      throw e;
+    }
+  }
+
+  /**
+   * Fails early if the JVM denies access to sun.misc.Unsafe, as Java 24 and later can. Kryo 4 needs
+   * that class to access fields.
+   */
+  private static void requireUnsafe() throws LogRefusedException {
+    try {
+      var unused = new Kryo().register(LogicalTimestamp.class);
+    } catch (IllegalArgumentException e) {
+      throw new LogRefusedException(
+          "This Java runtime denies access to sun.misc.Unsafe, which the Raft log needs. Start Java"
+              + " with --sun-misc-unsafe-memory-access=allow.",
+          e);
+    }
+  }
+
+  private static void requireFreeSpace(FreeSpace space) throws LogRefusedException {
+    try {
+      FreeSpace.Measurement measurement = space.measure();
+      if (measurement.state() == FreeSpace.State.GONE) {
+        throw new LogRefusedException(
+            "Cannot start because "
+                + space.describe(measurement.bytes())
+                + ". Free some disk space or lower cluster.min-free, then start ssyncd again.");
+      }
+    } catch (IOException e) {
+      throw new LogRefusedException(
+          "Cannot determine the free disk space in " + space.directory() + ": " + e, e);
+    }
+  }
+
+  private LocalRaftMember open(
+      Ledgers ledgers, LogEnd end, StateMachine machine, LogListener listener)
+      throws LogRefusedException {
+    Transport transport = startTransport();
+    try {
+      return new LocalRaftMember(config, tuning, transport, disk, ledgers, end, machine, listener);
+    } catch (RuntimeException e) {
+      transport.stop(STOP_TIMEOUT);
+      throw new LogRefusedException(
+          "Cannot open the Raft log in " + config.directory() + ": " + e, e);
+    }
+  }
+
+  private Transport startTransport() throws LogRefusedException {
+    Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
+    config
+        .members()
+        .forEach(
+            (name, address) ->
+                members.put(name, new TransportIdentity.Endpoint(address.host(), address.port())));
+    try {
+      TransportIdentity identity =
+          new TransportIdentity(config.cluster(), config.member(), members);
+      Transport transport = createTransport(identity);
+      transport.start();
+      return transport;
+    } catch (CredentialsException e) {
+      throw new LogRefusedException("cluster.tls." + e.part().word() + ": " + e.getMessage(), e);
+    } catch (UnknownHostException e) {
+      throw new LogRefusedException(
+          String.format(
+              "Cannot listen on %s, the address of %s, because the host name does not resolve.",
+              config.self().text(), config.member()),
+          e);
+    } catch (IOException | IllegalArgumentException e) {
+      throw new LogRefusedException(
+          String.format(
+              "Cannot listen on %s, the address of %s: %s.",
+              config.self().text(), config.member(), e.getMessage()),
+          e);
+    }
+  }
+
+  private Transport createTransport(TransportIdentity identity) throws CredentialsException {
+    if (config.tls().isPresent()) {
+      return Transport.withTls(identity, config.allow(), config.tls().get(), partitionFilter);
+    }
+    Optional<SharedKey> key =
+        config.key().or(() -> config.pairing().flatMap(LogConfig.Pairing::key));
+    return key.isPresent()
+        ? Transport.withSharedKey(identity, config.allow(), key.get(), partitionFilter)
+        : new Transport(identity, config.allow(), partitionFilter);
+  }
+}

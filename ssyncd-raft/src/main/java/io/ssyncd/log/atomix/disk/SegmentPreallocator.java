@@ -1,0 +1,181 @@
+package io.ssyncd.log.atomix.disk;
+
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the space after the end of the newest log segment allocated and zeroed, for two reasons.
+ * First, Atomix writes through a mapping of a sparse file, so a full disk would cause SIGBUS;
+ * preallocation raises an {@link IOException} earlier. Second, Atomix truncates by zeroing only
+ * eight bytes. A new entry could then end exactly where a stale one begins, and the stale entry
+ * would be read as valid.
+ *
+ * <p>Used only on the Raft thread, which appends the entries.
+ */
+public final class SegmentPreallocator implements AutoCloseable {
+  /** The number of bytes after the end of the log that are zeroed at a time. */
+  static final int AHEAD_BYTES = 1024 * 1024;
+
+  /**
+   * The size of one zeroing write, which is one memory page. The kernel caches a larger write as
+   * one unit, and would write back that entire unit whenever an entry in it is synced.
+   */
+  private static final int PAGE_BYTES = 4 * 1024;
+
+  /** The size of one read when the unused tail of a segment is scanned for stale data. */
+  private static final int READ_BYTES = 64 * 1024;
+
+  private static final Logger log = LoggerFactory.getLogger(SegmentPreallocator.class);
+
+  private final Path directory;
+  private final String prefix;
+  private final int maxEntryBytes;
+  private final ByteBuffer zeros = ByteBuffer.allocateDirect(READ_BYTES);
+  private @Nullable FileChannel channel;
+  private long segmentNumber;
+  private long segmentBytes;
+  private long position;
+  private long zeroedTo;
+
+  /**
+   * Creates an instance that is usable only after {@link #locateEndAndZeroTail}.
+   *
+   * @param prefix the prefix of the segment file names, which have the form {@code
+   *     prefix-NUMBER.log}
+   * @param maxEntryBytes the maximum entry size, including Atomix's overhead
+   */
+  public SegmentPreallocator(Path directory, String prefix, int maxEntryBytes) {
+    this.directory = directory;
+    this.prefix = prefix;
+    this.maxEntryBytes = maxEntryBytes;
+  }
+
+  /**
+   * Finds the end of the log and zeroes all stale bytes after it. Called at startup and after a
+   * truncation or reset.
+   *
+   * @return whether there were stale bytes, in which case the caller must sync before the next
+   *     append
+   */
+  public boolean locateEndAndZeroTail() throws IOException {
+    Map.Entry<Long, Path> newest = SegmentFiles.newest(directory, prefix);
+    SegmentFile found = SegmentFile.read(newest.getValue(), newest.getKey(), maxEntryBytes);
+    openSegment(newest.getKey(), newest.getValue(), found.endOffset());
+    long staleDataEnd = findEndOfStaleData(newest.getValue(), found.endOffset());
+    zeroUpTo(staleDataEnd);
+    return staleDataEnd > found.endOffset();
+  }
+
+  /**
+   * Returns the end offset of the last block with non-zero bytes, or {@code from} if the rest of
+   * the file is zero. The scan runs backwards to avoid kernel read-ahead, whose large cache units
+   * would slow down every later sync, see {@link #PAGE_BYTES}.
+   */
+  private long findEndOfStaleData(Path file, long from) throws IOException {
+    ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
+    try (FileChannel in = FileChannel.open(file, StandardOpenOption.READ)) {
+      for (long end = in.size(); end > from; end -= read.limit()) {
+        read.clear().limit((int) Math.min(READ_BYTES, end - from));
+        while (read.hasRemaining()) {
+          if (in.read(read, end - read.remaining()) < 0) {
+            throw new IOException("the log segment " + file + " shrank while it was being read");
+          }
+        }
+        if (!read.flip().equals(zeros.clear().limit(read.limit()))) {
+          return end;
+        }
+      }
+    }
+    return from;
+  }
+
+  private void openSegment(long newSegmentNumber, Path file, long endsAt) throws IOException {
+    close();
+    OwnFiles.closeOne(
+        file); // Atomix creates the segment with permissions that let other users read it.
+    segmentNumber = newSegmentNumber;
+    FileChannel opened = FileChannel.open(file, StandardOpenOption.WRITE);
+    channel = opened;
+    segmentBytes = opened.size();
+    position = endsAt;
+    zeroedTo = endsAt;
+    // Sync the directory now. This segment may reuse the name of one that was deleted since the
+    // last sync, so the next log sync would not recognise it as new.
+    SegmentFiles.syncDirectory(directory);
+  }
+
+  /**
+   * Ensures that enough zeroed space is allocated for an entry of the maximum size and the end
+   * marker after it.
+   */
+  public void preallocateNextEntry() throws IOException {
+    long needed = position + 2L * SegmentFile.ENTRY_HEADER_BYTES + maxEntryBytes;
+    if (Math.min(needed, segmentBytes) > zeroedTo) {
+      zeroUpTo(Math.min(position + AHEAD_BYTES, segmentBytes));
+    }
+  }
+
+  private void zeroUpTo(long to) throws IOException {
+    FileChannel openChannel = channel;
+    if (openChannel == null) {
+      throw new IOException("the Raft log in " + directory + " is closed");
+    }
+    while (zeroedTo < to) {
+      zeros.clear().limit((int) Math.min(PAGE_BYTES, to - zeroedTo));
+      zeroedTo += openChannel.write(zeros, zeroedTo);
+    }
+  }
+
+  /**
+   * Advances the write position after an append. A new segment is detected by its file's existence,
+   * because after a truncation Atomix may start one although the previous segment has space.
+   *
+   * @param entryBytes the size of the appended entry, without its header
+   * @throws IOException if a new segment cannot be opened, or the position lies outside the segment
+   */
+  public void onAppended(int entryBytes) throws IOException {
+    Path next = SegmentFiles.file(directory, prefix, segmentNumber + 1);
+    if (Files.exists(next)) {
+      openSegment(segmentNumber + 1, next, SegmentFile.HEADER_BYTES);
+    }
+    position += SegmentFile.ENTRY_HEADER_BYTES + entryBytes;
+    zeroedTo = Math.max(zeroedTo, position);
+    if (position > segmentBytes) {
+      throw new IOException(
+          "the Raft log in "
+              + directory
+              + " ends at byte "
+              + position
+              + ", outside its log segment of "
+              + segmentBytes
+              + " bytes");
+    }
+  }
+
+  /** Returns the byte offset of the next entry in the newest segment. */
+  long position() {
+    return position;
+  }
+
+  @Override
+  public void close() {
+    FileChannel open = channel;
+    channel = null;
+    if (open != null) {
+      try {
+        open.close();
+      } catch (IOException e) {
+        log.warn("Cannot close a log segment.", e);
+      }
+    }
+  }
+}

@@ -1,0 +1,227 @@
+package io.ssyncd.log.atomix.net;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.ssyncd.log.SharedKey;
+import java.security.cert.CertificateException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Performs the handshake on an outgoing connection to a member. With TLS, the peer's certificate
+ * must name that member before any data is sent.
+ */
+final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
+  /** The timeout for the handshake on a plain-text connection. */
+  private static final long PLAIN_TIMEOUT_MILLIS = 1000;
+
+  /**
+   * The timeout for the handshake with TLS. It is longer because the first TLS handshake in a JVM
+   * is slow.
+   */
+  private static final long TLS_TIMEOUT_MILLIS = 3000;
+
+  /**
+   * The locally generated rejection for an address that the peer does not allow. The peer is not
+   * authenticated at that point, so its own text is not trusted.
+   */
+  private static final HandshakeResponse ADDRESS_NOT_ALLOWED =
+      HandshakeResponse.notAMember(
+          "the peer does not accept this host's address, which is neither in the peer's member list"
+              + " nor in the peer's cluster.allow setting");
+
+  /** Receives the result of the handshake. Called on the channel's event loop. */
+  interface Listener {
+    /**
+     * Called when the handshake succeeds. The listener must add the handlers for the frames that
+     * follow.
+     */
+    void onAccepted(Channel channel);
+
+    /** Called when this member aborts the handshake, with a reason for the operator. */
+    void onFailed(String reason);
+
+    /** Called when the peer rejects the handshake. */
+    void onRejectedByPeer(HandshakeResponse response);
+
+    /** Called when the connection closes before the handshake has succeeded. */
+    void onConnectionLost(Channel channel, String reason);
+  }
+
+  private final HandshakeRequest hello;
+  private final @Nullable Tls tls;
+  private final KeyExchange.@Nullable ClientSide exchange;
+  private final NetCounters counters;
+  private final Listener end;
+  private boolean done;
+  private boolean tlsEstablished;
+  private String closeReason = "the peer closed the connection before the handshake";
+
+  ClientHandshake(
+      HandshakeRequest hello,
+      PeerAuthentication authentication,
+      NetCounters counters,
+      Listener end) {
+    SharedKey key = authentication.key();
+    this.hello = hello;
+    this.tls = authentication.tls();
+    this.exchange = key == null ? null : new KeyExchange.ClientSide(key, hello);
+    this.counters = counters;
+    this.end = end;
+  }
+
+  /** Adds the handshake handlers to a new channel's pipeline. */
+  void install(Channel channel) {
+    if (tls != null) {
+      channel.pipeline().addLast("tls", tls.newClientHandler(channel.alloc()));
+    }
+    channel
+        .pipeline()
+        .addLast(
+            "split", new LengthFieldBasedFrameDecoder(HandshakeRequest.MAX_BYTES + 2, 0, 2, 0, 2))
+        .addLast("greet", this);
+  }
+
+  @Override
+  public void channelActive(ChannelHandlerContext context) {
+    if (tls == null) {
+      sendHandshake(context);
+    }
+    long millis = tls == null ? PLAIN_TIMEOUT_MILLIS : TLS_TIMEOUT_MILLIS;
+    var unused =
+        context
+            .executor()
+            .schedule(() -> onTimeout(context, millis), millis, TimeUnit.MILLISECONDS);
+  }
+
+  private void onTimeout(ChannelHandlerContext context, long millis) {
+    if (done) {
+      return;
+    }
+    if (tls != null && !tlsEstablished) {
+      counters.tlsFailures.increment();
+      closeAfterFailure(context, TlsFailure.timeoutMessage(millis));
+      return;
+    }
+    closeReason = "the peer did not respond to the handshake within " + millis + " ms";
+    Channels.close(context);
+  }
+
+  private void sendHandshake(ChannelHandlerContext context) {
+    var unused =
+        context.writeAndFlush(
+            exchange == null
+                ? hello.encode(context.alloc())
+                : exchange.encodeHello(context.alloc()));
+  }
+
+  @Override
+  public void userEventTriggered(ChannelHandlerContext context, Object event) {
+    if (tls != null && event instanceof SslHandshakeCompletionEvent end && !done) {
+      if (end.isSuccess()) {
+        tlsEstablished = true;
+        verifyPeerName(context, tls);
+      } else {
+        onTlsFailure(context, end.cause());
+      }
+    }
+    context.fireUserEventTriggered(event);
+  }
+
+  private void verifyPeerName(ChannelHandlerContext context, Tls secured) {
+    try {
+      String member = secured.peerName(context.channel()).member();
+      if (!member.equals(hello.to())) {
+        throw new CertificateException(
+            "the peer presented the certificate of " + member + " instead of " + hello.to());
+      }
+      sendHandshake(context);
+    } catch (CertificateException e) {
+      counters.wrongNames.increment();
+      closeAfterFailure(context, String.valueOf(e.getMessage()));
+    }
+  }
+
+  private void onTlsFailure(ChannelHandlerContext context, Throwable cause) {
+    counters.tlsFailures.increment();
+    if (TlsFailure.isAccessDenied(cause)) {
+      closeAfterRejection(context, ADDRESS_NOT_ALLOWED);
+    } else {
+      closeAfterFailure(context, TlsFailure.describe(cause));
+    }
+  }
+
+  private void closeAfterRejection(ChannelHandlerContext context, HandshakeResponse response) {
+    done = true;
+    closeReason = response.text();
+    end.onRejectedByPeer(response);
+    Channels.close(context);
+  }
+
+  private void closeAfterFailure(ChannelHandlerContext context, String reason) {
+    done = true;
+    closeReason = reason;
+    end.onFailed(reason);
+    Channels.close(context);
+  }
+
+  @Override
+  protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
+    if (exchange != null && KeyExchange.isKeyExchangeMessage(in)) {
+      ByteBuf next = exchange.handleResponse(in, context.alloc());
+      if (next != null) {
+        var unused = context.writeAndFlush(next);
+      }
+      return;
+    }
+    HandshakeResponse welcome = HandshakeResponse.decode(in);
+    if (welcome.isAccepted() && exchange != null && !exchange.isPeerAuthenticated()) {
+      counters.wrongKeys.increment();
+      closeAfterFailure(
+          context,
+          "the peer did not prove that it has the shared key; check "
+              + PeerAuthentication.KEY_FILE_SETTING);
+      return;
+    }
+    if (!welcome.isAccepted()) {
+      // Only an authenticated peer may report that this cluster no longer exists, because operators
+      // are then told to empty the data directory. A real member authenticates before it rejects,
+      // unless the keys differ or the address is not allowed.
+      boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
+      HandshakeResponse untrustedResponse =
+          welcome.isNotAMember() ? ADDRESS_NOT_ALLOWED : HandshakeResponse.refused(welcome.text());
+      closeAfterRejection(context, authenticated ? welcome : untrustedResponse);
+      return;
+    }
+    done = true;
+    end.onAccepted(context.channel());
+    context.pipeline().remove("split");
+    context.pipeline().remove(this);
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext context) {
+    end.onConnectionLost(context.channel(), closeReason);
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+    if (done) {
+      // The result was already reported. Netty signals a TLS handshake failure both as an event and
+      // as an exception.
+      return;
+    }
+    if (tls != null && TlsFailure.isTlsFailure(cause)) {
+      // With TLS 1.3, the client learns that its certificate was rejected only after its own
+      // handshake has completed.
+      onTlsFailure(context, cause);
+      return;
+    }
+    closeReason = String.valueOf(cause.getMessage());
+    Channels.close(context);
+  }
+}

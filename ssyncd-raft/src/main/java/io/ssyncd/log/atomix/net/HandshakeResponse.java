@@ -1,0 +1,62 @@
+package io.ssyncd.log.atomix.net;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+
+/**
+ * The response to a {@link HandshakeRequest}, encoded as {@code length(2) magic(4) version(1)
+ * code(1) text(1+n)}.
+ *
+ * @param code 0 if accepted, 1 if rejected, 2 if the requester is not a member, or 3 if the
+ *     requester's cluster no longer exists
+ * @param text the reason for a rejection, for the operator
+ */
+record HandshakeResponse(int code, String text) {
+  static final HandshakeResponse OK = new HandshakeResponse(0, "");
+
+  static HandshakeResponse refused(String reason) {
+    return new HandshakeResponse(1, reason);
+  }
+
+  static HandshakeResponse notAMember(String reason) {
+    return new HandshakeResponse(2, reason);
+  }
+
+  static HandshakeResponse clusterDissolved(String reason) {
+    return new HandshakeResponse(3, reason);
+  }
+
+  /**
+   * Returns whether the handshake was rejected because the requester's cluster no longer exists.
+   */
+  boolean isClusterDissolved() {
+    return code == 3;
+  }
+
+  /** Returns whether the handshake was rejected because the requester is not a member. */
+  boolean isNotAMember() {
+    return code == 2;
+  }
+
+  boolean isAccepted() {
+    return code == 0;
+  }
+
+  ByteBuf encode(ByteBufAllocator allocator) {
+    ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
+    out.writeShort(0)
+        .writeInt(HandshakeRequest.MAGIC)
+        .writeByte(HandshakeRequest.VERSION)
+        .writeByte(code);
+    HandshakeRequest.writeText(out, text);
+    return out.setShort(0, out.writerIndex() - 2);
+  }
+
+  static HandshakeResponse decode(ByteBuf in) {
+    HandshakeRequest.readPreamble(in);
+    if (!in.isReadable()) {
+      throw new IllegalArgumentException("the handshake response has no result code");
+    }
+    return new HandshakeResponse(in.readUnsignedByte(), HandshakeRequest.readText(in));
+  }
+}

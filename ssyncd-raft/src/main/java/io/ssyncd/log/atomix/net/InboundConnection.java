@@ -1,0 +1,375 @@
+package io.ssyncd.log.atomix.net;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.tls.MemberName;
+import java.security.cert.CertificateException;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles one incoming connection: first the handshake, then requests. The connection is closed if
+ * the handshake times out or does not come from a member of this cluster.
+ */
+final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
+  private static final Logger log = LoggerFactory.getLogger(InboundConnection.class);
+
+  /**
+   * The handshake timeout. It includes the TLS handshake, which is slow the first time in a JVM.
+   */
+  private static final long HANDSHAKE_TIMEOUT_MILLIS = 3000;
+
+  private final TransportIdentity identity;
+  private final MemberAddressBook directory;
+  private final PeerAddressAllowlist allowlist;
+  private final Map<String, TransportRequestHandler> handlers;
+  private final PartitionFilter partitionFilter;
+  private final NetCounters counters;
+  private final RejectedPeerLog rejectedPeerLog;
+  private final InboundConnectionLimiter connectionLimiter;
+  private final Supplier<@Nullable JoinService> joinService;
+  private final @Nullable Tls tls;
+  private final @Nullable SharedKey key;
+  private @Nullable MemberName certifiedName;
+  private @Nullable String peerName;
+  private boolean refused;
+
+  InboundConnection(
+      TransportIdentity identity,
+      MemberAddressBook directory,
+      PeerAddressAllowlist allowlist,
+      Map<String, TransportRequestHandler> handlers,
+      PartitionFilter partitionFilter,
+      NetCounters counters,
+      RejectedPeerLog rejectedPeerLog,
+      InboundConnectionLimiter connectionLimiter,
+      Supplier<@Nullable JoinService> joinService,
+      PeerAuthentication authentication) {
+    this.identity = identity;
+    this.directory = directory;
+    this.allowlist = allowlist;
+    this.handlers = handlers;
+    this.partitionFilter = partitionFilter;
+    this.counters = counters;
+    this.rejectedPeerLog = rejectedPeerLog;
+    this.connectionLimiter = connectionLimiter;
+    this.joinService = joinService;
+    this.tls = authentication.tls();
+    this.key = authentication.key();
+  }
+
+  /** Adds the handshake and request handlers to a new channel's pipeline. */
+  void install(Channel channel) {
+    channel
+        .pipeline()
+        .addLast(
+            "first",
+            new TlsMismatchDetector(tls != null, () -> onFirstBytes(channel), this::onTlsMismatch))
+        .addLast(
+            "split", new LengthFieldBasedFrameDecoder(HandshakeRequest.MAX_BYTES + 2, 0, 2, 0, 2));
+    if (key != null) {
+      channel.pipeline().addLast("key", new SharedKeyAuthHandler(key, counters, this::refuse));
+    }
+    channel.pipeline().addLast("requests", this);
+  }
+
+  private void onFirstBytes(Channel channel) {
+    connectionLimiter.onFirstBytes(channel);
+    if (tls != null) {
+      channel.pipeline().addAfter("first", "tls", tls.newServerHandler(channel.alloc()));
+    }
+  }
+
+  @Override
+  public void channelActive(ChannelHandlerContext context) {
+    var unused =
+        context
+            .executor()
+            .schedule(
+                () -> {
+                  if (refused) {
+                    Channels.close(context);
+                  } else if (tls != null && certifiedName == null) {
+                    // Report the timeout as the TLS failure, so that the failure caused by closing
+                    // the channel is not logged as well.
+                    closeAfterTlsFailure(
+                        context, TlsFailure.timeoutMessage(HANDSHAKE_TIMEOUT_MILLIS));
+                  } else if (peerName == null) {
+                    drop(
+                        context,
+                        "the peer sent no handshake within " + HANDSHAKE_TIMEOUT_MILLIS + " ms");
+                  }
+                },
+                HANDSHAKE_TIMEOUT_MILLIS,
+                TimeUnit.MILLISECONDS);
+  }
+
+  private void onTlsMismatch(ChannelHandlerContext context, String reason) {
+    refused = true;
+    counters.tlsMismatches.increment();
+    rejectedPeerLog.warn(context.channel(), reason);
+  }
+
+  @Override
+  public void userEventTriggered(ChannelHandlerContext context, Object event) {
+    if (tls != null && event instanceof SslHandshakeCompletionEvent tlsResult && !refused) {
+      if (tlsResult.isSuccess()) {
+        readPeerCertificate(context, tls);
+      } else {
+        closeAfterTlsFailure(context, TlsFailure.describe(tlsResult.cause()));
+      }
+    }
+    context.fireUserEventTriggered(event);
+  }
+
+  private void readPeerCertificate(ChannelHandlerContext context, Tls secured) {
+    try {
+      certifiedName = secured.peerName(context.channel());
+    } catch (CertificateException e) {
+      counters.wrongNames.increment();
+      refuse(context, HandshakeResponse.refused(String.valueOf(e.getMessage())));
+    }
+  }
+
+  private void closeAfterTlsFailure(ChannelHandlerContext context, String reason) {
+    refused = true;
+    counters.tlsFailures.increment();
+    rejectedPeerLog.warn(context.channel(), reason);
+    Channels.close(context);
+  }
+
+  @Override
+  protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
+    String peer = peerName;
+    if (refused) {
+      return;
+    }
+    if (peer == null && KeyExchange.isKeyExchangeMessage(in)) {
+      counters.wrongKeys.increment();
+      refuse(
+          context,
+          HandshakeResponse.refused(
+              "the host that opened the connection has a shared key, but the member that received"
+                  + " the connection has none; check "
+                  + PeerAuthentication.KEY_FILE_SETTING));
+    } else if (peer == null) {
+      handleHandshake(context, HandshakeRequest.decode(in));
+    } else {
+      onRequestFrame(context, peer, TransportFrame.decode(in));
+    }
+  }
+
+  private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
+    JoinService activeJoinService = joinService.get();
+    if (activeJoinService != null && hello.isJoinRequest()) {
+      refused = true; // Setting the flag above makes the handshake timer close this join connection
+      // without logging
+      // a warning.
+      context.pipeline().replace("split", "frames", newFrameDecoder());
+      var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
+      context
+          .pipeline()
+          .replace(
+              this,
+              "introduction",
+              new JoinRequestHandler(activeJoinService, hello.from(), rejectedPeerLog));
+      return;
+    }
+    HandshakeResponse refusal = findRejection(context.channel(), hello);
+    if (refusal != null) {
+      counters.rejectedHandshakes.increment();
+      refuse(context, refusal);
+      return;
+    }
+    Channel older = connectionLimiter.onHandshakeCompleted(context.channel(), hello.from());
+    if (older != null) {
+      counters.tooManyConnections.increment();
+      Channels.close(older);
+    }
+    peerName = hello.from();
+    context.pipeline().replace("split", "frames", newFrameDecoder());
+    var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
+  }
+
+  private static LengthFieldBasedFrameDecoder newFrameDecoder() {
+    return new LengthFieldBasedFrameDecoder(
+        TransportFrame.MAX_BYTES + TransportFrame.LENGTH_BYTES,
+        0,
+        TransportFrame.LENGTH_BYTES,
+        0,
+        4);
+  }
+
+  private void refuse(ChannelHandlerContext context, HandshakeResponse reason) {
+    refused = true;
+    rejectedPeerLog.warn(context.channel(), reason.text());
+    var unused =
+        context
+            .writeAndFlush(reason.encode(context.alloc()))
+            .addListener(ChannelFutureListener.CLOSE);
+  }
+
+  private @Nullable HandshakeResponse findRejection(Channel channel, HandshakeRequest hello) {
+    if (hello.isJoinRequest()) {
+      return HandshakeResponse.refused(
+          identity.self() + " does not accept join requests at present");
+    }
+    if (!hello.cluster().equals(identity.cluster())) {
+      String reason =
+          identity.self()
+              + " belongs to cluster "
+              + identity.cluster()
+              + ", not "
+              + hello.cluster();
+      return joinService.get() == null
+          ? HandshakeResponse.refused(reason)
+          : HandshakeResponse.clusterDissolved(reason);
+    }
+    // Unless join requests are enabled, the transport has already checked the address when it
+    // accepted the connection.
+    HandshakeResponse addressRejection =
+        joinService.get() == null ? null : allowlist.rejectionFor(channel);
+    if (addressRejection != null) {
+      counters.notAllowed.increment();
+      return addressRejection;
+    }
+    if (!hello.to().equals(identity.self())) {
+      return HandshakeResponse.refused(
+          "the member at this address is " + identity.self() + ", not " + hello.to());
+    }
+    if (!directory.contains(hello.from())) {
+      return HandshakeResponse.notAMember(notAMemberMessage(hello.from()));
+    }
+    if (hello.from().equals(identity.self())) {
+      return HandshakeResponse.refused("both hosts have the member name " + identity.self());
+    }
+    if (tls != null && (certifiedName == null || !certifiedName.member().equals(hello.from()))) {
+      counters.wrongNames.increment();
+      return HandshakeResponse.refused(
+          "the connecting host claims to be "
+              + hello.from()
+              + ", but its certificate is for "
+              + certifiedName);
+    }
+    return null;
+  }
+
+  private static String notAMemberMessage(String peer) {
+    return peer + " is not a member of this cluster";
+  }
+
+  private void onRequestFrame(ChannelHandlerContext context, String peer, TransportFrame frame) {
+    if (frame.kind() != TransportFrame.REQUEST) {
+      throw new IllegalArgumentException("the peer sent a response where a request was expected");
+    }
+    if (!partitionFilter.allowsMessage(peer, identity.self())) {
+      return;
+    }
+    if (!directory.contains(peer)) {
+      // The peer was removed while it was connected. It receives the reason when it reconnects.
+      drop(context, peer + " is no longer a member of this cluster");
+      return;
+    }
+    long delay = partitionFilter.delayMillis(peer, identity.self());
+    if (delay == 0) {
+      handle(context, peer, frame);
+    } else {
+      var unused =
+          context
+              .executor()
+              .schedule(() -> handle(context, peer, frame), delay, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void handle(ChannelHandlerContext context, String peer, TransportFrame frame) {
+    TransportRequestHandler handler = handlers.get(frame.subject());
+    if (handler == null) {
+      reply(context.channel(), peer, TransportFrame.noHandler(frame.id()));
+      return;
+    }
+    CompletableFuture<byte[]> response;
+    try {
+      response = handler.handle(peer, frame.payload());
+    } catch (RuntimeException e) {
+      rejectedPeerLog.warn(
+          context.channel(),
+          "cannot handle the " + frame.subject() + " request from " + peer + ": " + e);
+      response = CompletableFuture.failedFuture(e);
+    }
+    var unused =
+        response.whenComplete(
+            (bytes, error) ->
+                reply(
+                    context.channel(),
+                    peer,
+                    error == null
+                        ? TransportFrame.response(frame.id(), bytes)
+                        : TransportFrame.failed(frame.id(), describe(error))));
+  }
+
+  /** Operators of the requesting member read this text, so it omits exception class names. */
+  private static String describe(Throwable error) {
+    Throwable cause =
+        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+    return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
+  }
+
+  private void reply(Channel channel, String to, TransportFrame frame) {
+    if (!partitionFilter.allowsMessage(identity.self(), to) || !channel.isActive()) {
+      return;
+    }
+    if (frame.size() > TransportFrame.MAX_BYTES) {
+      reply(
+          channel,
+          to,
+          TransportFrame.failed(
+              frame.id(), "the response is too large (" + frame.size() + " bytes)"));
+      return;
+    }
+    if (!channel.isWritable()) {
+      // The requester is not reading responses. Drop this one and let the request time out.
+      counters.droppedMessages.increment();
+      return;
+    }
+    var unused = channel.writeAndFlush(frame.encode(channel.alloc()));
+  }
+
+  private void drop(ChannelHandlerContext context, String reason) {
+    rejectedPeerLog.warn(context.channel(), reason);
+    (peerName == null || !directory.contains(peerName)
+            ? counters.rejectedHandshakes
+            : counters.badFrames)
+        .increment();
+    Channels.close(context);
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+    if (refused) {
+      // The failure was already logged. Netty signals a TLS handshake failure both as an event and
+      // as an exception.
+      return;
+    }
+    if (tls != null && TlsFailure.isTlsFailure(cause)) {
+      closeAfterTlsFailure(context, TlsFailure.describe(cause));
+    } else if (cause instanceof java.io.IOException) {
+      log.debug("An I/O error closed the connection from {}.", peerName, cause);
+      Channels.close(context);
+    } else {
+      drop(context, String.valueOf(cause.getMessage()));
+    }
+  }
+}

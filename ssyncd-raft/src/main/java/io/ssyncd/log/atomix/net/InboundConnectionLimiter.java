@@ -1,0 +1,121 @@
+package io.ssyncd.log.atomix.net;
+
+import io.netty.channel.Channel;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Limits incoming connections, so that a connection flood cannot lock out a member. Connections
+ * that have sent nothing and connections in the handshake have separate limits. When a limit is
+ * reached, a connection from the address with the most connections is evicted: the oldest silent
+ * one, or a random one in the handshake. Each member has its own limit too, and normally needs one
+ * connection, or two while it reconnects. Thread-safe.
+ */
+final class InboundConnectionLimiter {
+  /**
+   * The limit on connections that have sent nothing yet, and separately on connections in the
+   * handshake.
+   */
+  static final int MAX_UNAUTHENTICATED_PER_STAGE = 64;
+
+  /** The maximum number of open connections from one member. */
+  static final int MAX_PER_MEMBER = 4;
+
+  private final NetCounters counters;
+  private final RejectedPeerLog rejectedPeerLog;
+  private final List<Channel> silent = new ArrayList<>();
+  private final List<Channel> handshaking = new ArrayList<>();
+  private final Map<String, Deque<Channel>> connectionsByMember = new HashMap<>();
+
+  InboundConnectionLimiter(NetCounters counters, RejectedPeerLog rejectedPeerLog) {
+    this.counters = counters;
+    this.rejectedPeerLog = rejectedPeerLog;
+  }
+
+  /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
+  void onAccepted(Channel channel) {
+    closeEvicted(addWithEviction(channel, silent));
+  }
+
+  /** Moves a connection to the handshake stage when its first bytes arrive. */
+  void onFirstBytes(Channel channel) {
+    closeEvicted(moveToHandshaking(channel));
+  }
+
+  private synchronized @Nullable Channel moveToHandshaking(Channel channel) {
+    return silent.remove(channel) ? addWithEviction(channel, handshaking) : null;
+  }
+
+  private synchronized @Nullable Channel addWithEviction(Channel channel, List<Channel> stage) {
+    Channel evicted = null;
+    if (stage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
+      Map<String, Long> byAddress =
+          stage.stream()
+              .collect(
+                  Collectors.groupingBy(InboundConnectionLimiter::address, Collectors.counting()));
+      Long highestCount = Collections.max(byAddress.values());
+      List<Channel> oldestFirst =
+          stage.stream().filter(one -> highestCount.equals(byAddress.get(address(one)))).toList();
+      // A real member sends data immediately, so evict the oldest silent connection. Handshake
+      // times vary by host, so evict a random connection at that stage.
+      int victimIndex =
+          stage == silent ? 0 : ThreadLocalRandom.current().nextInt(oldestFirst.size());
+      evicted = oldestFirst.get(victimIndex);
+      stage.remove(evicted);
+    }
+    stage.add(channel);
+    return evicted;
+  }
+
+  private static String address(Channel channel) {
+    return String.valueOf(Channels.remoteAddress(channel));
+  }
+
+  private void closeEvicted(@Nullable Channel evicted) {
+    if (evicted != null) {
+      counters.tooManyConnections.increment();
+      rejectedPeerLog.warn(
+          evicted,
+          "the connection was dropped because more than "
+              + MAX_UNAUTHENTICATED_PER_STAGE
+              + " connections were waiting for a handshake");
+      Channels.close(evicted);
+    }
+  }
+
+  /**
+   * Assigns a connection to a member after its handshake. Returns the connection that the caller
+   * must close to respect the limits, or null.
+   */
+  synchronized @Nullable Channel onHandshakeCompleted(Channel channel, String member) {
+    if (!handshaking.remove(channel)) {
+      return channel;
+    }
+    Deque<Channel> all = connectionsByMember.computeIfAbsent(member, unused -> new ArrayDeque<>());
+    all.addLast(channel);
+    return all.size() > MAX_PER_MEMBER ? all.removeFirst() : null;
+  }
+
+  /** Stops tracking a closed connection. */
+  synchronized void onClosed(Channel channel) {
+    silent.remove(channel);
+    handshaking.remove(channel);
+    connectionsByMember.values().forEach(all -> all.remove(channel));
+  }
+
+  /** Returns all open incoming connections. */
+  synchronized List<Channel> openChannels() {
+    List<Channel> all = new ArrayList<>(silent);
+    all.addAll(handshaking);
+    connectionsByMember.values().forEach(all::addAll);
+    return all;
+  }
+}

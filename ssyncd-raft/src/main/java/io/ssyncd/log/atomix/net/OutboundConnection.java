@@ -1,0 +1,497 @@
+package io.ssyncd.log.atomix.net;
+
+import io.netty.bootstrap.Bootstrap;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends requests to one member. The connection is opened on demand, and closed if nothing arrives
+ * on it for a full request timeout. Thread-safe.
+ */
+final class OutboundConnection {
+  private static final Logger log = LoggerFactory.getLogger(OutboundConnection.class);
+
+  /** The maximum number of outstanding requests to one member. */
+  static final int MAX_PENDING = 1024;
+
+  /** The minimum time between two connection attempts. */
+  private static final long RECONNECT_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  /**
+   * The minimum time between attempts to replace a working connection that still uses this member's
+   * previous certificate.
+   */
+  private static final long RENEWAL_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** How long a replaced connection stays open to receive outstanding responses. */
+  private static final long DRAIN_MILLIS = 5000;
+
+  /**
+   * The maximum number of distinct handshake failure reasons that are logged until a connection
+   * succeeds.
+   */
+  private static final int MAX_DISTINCT_WARNINGS = 8;
+
+  private final TransportIdentity identity;
+  private final MemberAddressBook directory;
+  private final MembershipRejections refusals;
+  private final String peerName;
+  private final Bootstrap bootstrap;
+  private final Executor resolver;
+  private final PartitionFilter partitionFilter;
+  private final NetCounters counters;
+  private final @Nullable Tls tls;
+  private final PendingRequests pending;
+
+  private volatile boolean blockedByLoopback;
+
+  private final Object lock = new Object();
+  private @Nullable Channel channel;
+  private boolean ready;
+  private boolean connecting;
+  private boolean closed;
+  private long lastAttemptNanos = System.nanoTime() - RECONNECT_DELAY_NANOS;
+  private String lastFailure = "no connection has been made yet";
+  private final Set<String> warned = new HashSet<>();
+  private @Nullable Channel drainingChannel;
+  private long channelTlsGeneration;
+  private long attemptTlsGeneration;
+  private volatile long lastContactNanos;
+
+  OutboundConnection(
+      TransportIdentity identity,
+      MemberAddressBook directory,
+      MembershipRejections refusals,
+      String peerName,
+      Bootstrap bootstrap,
+      Executor resolver,
+      PartitionFilter partitionFilter,
+      NetCounters counters,
+      PeerAuthentication authentication) {
+    this.identity = identity;
+    this.directory = directory;
+    this.refusals = refusals;
+    this.peerName = peerName;
+    this.bootstrap = bootstrap.clone();
+    this.resolver = resolver;
+    this.partitionFilter = partitionFilter;
+    this.counters = counters;
+    this.tls = authentication.tls();
+    this.pending = new PendingRequests(peerName, counters);
+    this.bootstrap.handler(
+        new ChannelInitializer<Channel>() {
+          @Override
+          protected void initChannel(Channel newChannel) {
+            HandshakeRequest hello =
+                new HandshakeRequest(identity.cluster(), identity.self(), peerName);
+            new ClientHandshake(hello, authentication, counters, new HandshakeListener())
+                .install(newChannel);
+          }
+        });
+  }
+
+  CompletableFuture<byte[]> sendRequest(String subject, byte[] payload, Duration timeout) {
+    TransportFrame frame = TransportFrame.request(pending.nextId(), subject, payload);
+    if (frame.size() > TransportFrame.MAX_BYTES) {
+      return CompletableFuture.failedFuture(
+          new IllegalArgumentException(
+              "the message has "
+                  + frame.size()
+                  + " bytes, but the limit is "
+                  + TransportFrame.MAX_BYTES));
+    }
+    if (pending.size() >= MAX_PENDING) {
+      counters.droppedMessages.increment();
+      return CompletableFuture.failedFuture(
+          new RejectedExecutionException(
+              "the request queue for "
+                  + peerName
+                  + " is full ("
+                  + MAX_PENDING
+                  + " requests are pending)"));
+    }
+    PendingRequest request = pending.add(frame, timeout);
+    Channel open;
+    synchronized (lock) {
+      open = ready ? channel : null;
+      if (open == null && !tryStartConnect(request.sentAtNanos())) {
+        pending.fail(
+            request, new ConnectException("no connection to " + peerName + ": " + lastFailure));
+      }
+    }
+    if (open != null) {
+      write(open, request);
+    }
+    return request.response();
+  }
+
+  /**
+   * Starts a connection attempt unless one is in progress. Returns false if this object is closed
+   * or the last attempt was too recent.
+   */
+  private boolean tryStartConnect(long now) {
+    if (connecting) {
+      return true;
+    }
+    if (closed || now - lastAttemptNanos < RECONNECT_DELAY_NANOS) {
+      return false;
+    }
+    connecting = true;
+    lastAttemptNanos = now;
+    attemptTlsGeneration = tlsGeneration();
+    try {
+      resolver.execute(this::resolveAndConnect);
+      return true;
+    } catch (RejectedExecutionException e) {
+      connecting = false;
+      return false;
+    }
+  }
+
+  /** Runs on the resolver thread, because a DNS lookup may block for seconds. */
+  private void resolveAndConnect() {
+    TransportIdentity.Endpoint endpoint = directory.addressOf(peerName);
+    if (endpoint == null) {
+      failPendingRequests(peerName + " is no longer a member");
+      return;
+    }
+    try {
+      InetSocketAddress address =
+          new InetSocketAddress(InetAddress.getByName(endpoint.host()), endpoint.port());
+      InetSocketAddress from = localBindAddress();
+      boolean loopbackToRemote =
+          from != null
+              && from.getAddress().isLoopbackAddress()
+              && !address.getAddress().isLoopbackAddress()
+              && !address.getAddress().isAnyLocalAddress();
+      var unused =
+          bootstrap
+              .connect(address, from)
+              .addListener(
+                  done -> {
+                    blockedByLoopback = loopbackToRemote && !done.isSuccess();
+                    if (!done.isSuccess()) {
+                      // The peer is unreachable, so its last rejection may be out of date.
+                      refusals.clearRejection(peerName);
+                      failPendingRequests(
+                          loopbackToRemote
+                              ? "this member uses a loopback address, from which it cannot reach "
+                                  + address.getAddress().getHostAddress()
+                              : String.valueOf(done.cause().getMessage()));
+                    }
+                  });
+    } catch (UnknownHostException e) {
+      failPendingRequests("the host name " + endpoint.host() + " does not resolve");
+    } catch (RuntimeException e) {
+      failPendingRequests(e.toString());
+    }
+  }
+
+  private long tlsGeneration() {
+    return tls == null ? 0 : tls.generation();
+  }
+
+  /**
+   * Returns this member's configured address as the source address, because peers allow connections
+   * by address. Returns null for a wildcard address.
+   */
+  private @Nullable InetSocketAddress localBindAddress() throws UnknownHostException {
+    TransportIdentity.Endpoint ownEndpoint =
+        Objects.requireNonNull(identity.members().get(identity.self()));
+    InetAddress address = InetAddress.getByName(ownEndpoint.host());
+    return address.isAnyLocalAddress() ? null : new InetSocketAddress(address, 0);
+  }
+
+  /** Closes the connection, so that the next request connects to the member's new address. */
+  void onPeerAddressChanged() {
+    Channel open;
+    synchronized (lock) {
+      open = channel;
+    }
+    if (open != null) {
+      Channels.close(open);
+    }
+  }
+
+  /**
+   * Fails all pending requests after a connection attempt has failed or the connection has closed.
+   */
+  private void failPendingRequests(String reason) {
+    synchronized (lock) {
+      connecting = false;
+      if (ready && !closed && channel != null && channel.isActive()) {
+        // Only the attempt to replace the connection failed. The existing connection still works.
+        return;
+      }
+      ready = false;
+      channel = null;
+      lastFailure = reason;
+    }
+    pending.failAll(
+        request -> new ConnectException("no connection to " + peerName + ": " + reason));
+  }
+
+  private void welcomed(Channel newChannel) {
+    boolean drop;
+    Channel before = null;
+    synchronized (lock) {
+      drop = closed;
+      connecting = false;
+      if (!drop) {
+        before = ready ? channel : null;
+        drainingChannel = before;
+        channelTlsGeneration = attemptTlsGeneration;
+        channel = newChannel;
+        ready = true;
+        warned.clear();
+        lastContactNanos = System.nanoTime();
+      }
+    }
+    if (drop) {
+      Channels.close(newChannel);
+      return;
+    }
+    if (before != null) {
+      closeAfterDrain(before);
+    }
+    counters.connects.increment();
+    refusals.clearRejection(peerName);
+    log.debug("{} is connected to {}.", identity.self(), peerName);
+    pending.all().forEach(request -> write(newChannel, request));
+  }
+
+  /** Closes a replaced connection after a delay, so that outstanding responses can still arrive. */
+  private static void closeAfterDrain(Channel before) {
+    var unused =
+        before
+            .eventLoop()
+            .schedule(() -> Channels.close(before), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  private void write(Channel open, PendingRequest request) {
+    if (!request.written().compareAndSet(false, true)
+        || !partitionFilter.allowsMessage(identity.self(), peerName)) {
+      return;
+    }
+    if (!open.isWritable()) {
+      counters.droppedMessages.increment();
+      pending.fail(
+          request,
+          new RejectedExecutionException(
+              "the send buffer of the connection to " + peerName + " is full"));
+      return;
+    }
+    var unused = open.writeAndFlush(request.frame().encode(open.alloc()));
+  }
+
+  /**
+   * Returns whether the last connection attempt failed while this member used a loopback address to
+   * reach a remote host.
+   */
+  boolean isBlockedByLoopback() {
+    return blockedByLoopback;
+  }
+
+  /** Returns why the member is not connected, or null if it is connected. */
+  @Nullable String connectionFailure() {
+    synchronized (lock) {
+      return ready ? null : lastFailure;
+    }
+  }
+
+  /**
+   * Fails overdue requests, closes an unresponsive connection, and reconnects after a certificate
+   * renewal. Called every 25 ms.
+   */
+  void checkTimeouts() {
+    long now = System.nanoTime();
+    boolean unresponsive = pending.failOverdue(now, lastContactNanos);
+    Channel dead = null;
+    synchronized (lock) {
+      if (unresponsive && ready) {
+        dead = channel;
+      } else if (ready
+          && channelTlsGeneration != tlsGeneration()
+          && now - lastAttemptNanos > RENEWAL_RETRY_NANOS) {
+        tryStartConnect(now);
+      }
+    }
+    if (dead != null) {
+      log.info(
+          "Closing the connection to {} because that member has stopped responding.", peerName);
+      Channels.close(dead);
+    }
+  }
+
+  /** Closes the connection if the peer's certificate would no longer be accepted. */
+  void revalidatePeerCertificate(Tls secured) {
+    Channel open;
+    synchronized (lock) {
+      open = ready ? channel : null;
+    }
+    String certificateProblem = open == null ? null : secured.findCertificateProblem(open);
+    if (open != null && certificateProblem != null) {
+      counters.outdatedCertificates.increment();
+      log.warn(
+          "Closing the connection from {} to {}: {}.",
+          identity.self(),
+          peerName,
+          certificateProblem);
+      Channels.close(open);
+    }
+  }
+
+  void close() {
+    Channel open;
+    synchronized (lock) {
+      closed = true;
+      open = channel;
+    }
+    if (open != null) {
+      Channels.close(open);
+    }
+    failPendingRequests("closed");
+  }
+
+  private void lost(Channel closedChannel, String reason) {
+    synchronized (lock) {
+      if (closedChannel.equals(drainingChannel)) {
+        drainingChannel = null;
+        return;
+      }
+      if (closedChannel.equals(channel)) {
+        channel = null;
+        ready = false;
+      }
+    }
+    failPendingRequests(reason);
+  }
+
+  private void onFrame(TransportFrame frame) {
+    if (!partitionFilter.allowsMessage(peerName, identity.self())) {
+      return;
+    }
+    lastContactNanos = System.nanoTime();
+    PendingRequest request = pending.remove(frame.id());
+    if (request == null) {
+      return;
+    }
+    switch (frame.kind()) {
+      case TransportFrame.RESPONSE -> request.response().complete(frame.payload());
+      case TransportFrame.NO_HANDLER ->
+          request
+              .response()
+              .completeExceptionally(
+                  new IllegalStateException(
+                      peerName
+                          + " does not accept "
+                          + request.frame().subject()
+                          + " requests at present"));
+      default ->
+          request
+              .response()
+              .completeExceptionally(
+                  new IllegalStateException(
+                      "the request failed on "
+                          + peerName
+                          + ": "
+                          + new String(frame.payload(), StandardCharsets.UTF_8)));
+    }
+  }
+
+  /** Handles the handshake result of one connection attempt. */
+  private final class HandshakeListener implements ClientHandshake.Listener {
+    @Override
+    public void onAccepted(Channel newChannel) {
+      newChannel
+          .pipeline()
+          .addLast(
+              "frames",
+              new LengthFieldBasedFrameDecoder(
+                  TransportFrame.MAX_BYTES + TransportFrame.LENGTH_BYTES,
+                  0,
+                  TransportFrame.LENGTH_BYTES,
+                  0,
+                  4))
+          .addLast("answers", new ResponseHandler());
+      OutboundConnection.this.welcomed(newChannel);
+    }
+
+    @Override
+    public void onFailed(String reason) {
+      boolean first;
+      synchronized (lock) {
+        first = warned.size() < MAX_DISTINCT_WARNINGS && warned.add(reason);
+      }
+      if (first) {
+        TransportIdentity.Endpoint endpoint = directory.addressOf(peerName);
+        log.warn(
+            "{} cannot connect to {} at {}: {}.",
+            identity.self(),
+            peerName,
+            endpoint == null ? "an unknown address" : endpoint.host() + ":" + endpoint.port(),
+            reason);
+      }
+    }
+
+    @Override
+    public void onRejectedByPeer(HandshakeResponse response) {
+      if (response.isNotAMember() || response.isClusterDissolved()) {
+        refusals.recordRejection(peerName, response);
+      }
+      onFailed("the peer refused the connection: " + response.text());
+    }
+
+    @Override
+    public void onConnectionLost(Channel closedChannel, String reason) {
+      OutboundConnection.this.lost(closedChannel, reason);
+    }
+  }
+
+  /** Decodes response frames and completes the matching pending requests. */
+  private final class ResponseHandler extends SimpleChannelInboundHandler<ByteBuf> {
+    @Override
+    protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
+      TransportFrame frame = TransportFrame.decode(in);
+      long delay = partitionFilter.delayMillis(peerName, identity.self());
+      if (delay == 0) {
+        onFrame(frame);
+      } else {
+        var unused =
+            context.executor().schedule(() -> onFrame(frame), delay, TimeUnit.MILLISECONDS);
+      }
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+      lost(context.channel(), "the connection was closed");
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+      counters.badFrames.increment();
+      log.debug("An error closed the connection to {}.", peerName, cause);
+      Channels.close(context);
+    }
+  }
+}

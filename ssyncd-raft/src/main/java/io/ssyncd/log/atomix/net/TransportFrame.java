@@ -1,0 +1,85 @@
+package io.ssyncd.log.atomix.net;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * A request or response that is sent after the handshake. The big-endian encoding is {@code
+ * length(4) kind(1) id(8)}, then {@code subject(1+n)} for a request, then the payload. The length
+ * field does not count itself.
+ *
+ * @param kind the frame type, one of this class's constants
+ * @param id the request ID, which matches a response to its request
+ * @param subject selects the handler of a request; empty in a response
+ * @param payload the message body
+ */
+record TransportFrame(byte kind, long id, String subject, byte[] payload) {
+  static final byte REQUEST = 1;
+  static final byte RESPONSE = 2;
+  static final byte NO_HANDLER = 3;
+  static final byte FAILED = 4;
+
+  /**
+   * The maximum frame size without the length field. An Atomix append carries up to 32 KiB of
+   * entries plus one further entry.
+   */
+  static final int MAX_BYTES = 512 * 1024;
+
+  static final int LENGTH_BYTES = 4;
+  private static final int HEADER_BYTES = 9;
+
+  static TransportFrame request(long id, String subject, byte[] payload) {
+    return new TransportFrame(REQUEST, id, subject, payload);
+  }
+
+  static TransportFrame response(long id, byte[] payload) {
+    return new TransportFrame(RESPONSE, id, "", payload);
+  }
+
+  static TransportFrame noHandler(long id) {
+    return new TransportFrame(NO_HANDLER, id, "", new byte[0]);
+  }
+
+  static TransportFrame failed(long id, String reason) {
+    String text = reason.length() > 500 ? reason.substring(0, 500) : reason;
+    return new TransportFrame(FAILED, id, "", text.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** Returns the encoded size in bytes, without the length field. */
+  int size() {
+    int size = HEADER_BYTES + payload.length;
+    return kind == REQUEST ? size + 1 + subject.getBytes(StandardCharsets.UTF_8).length : size;
+  }
+
+  ByteBuf encode(ByteBufAllocator allocator) {
+    int size = size();
+    ByteBuf out = allocator.buffer(LENGTH_BYTES + size);
+    out.writeInt(size).writeByte(kind).writeLong(id);
+    if (kind == REQUEST) {
+      HandshakeRequest.writeText(out, subject);
+    }
+    return out.writeBytes(payload);
+  }
+
+  /**
+   * Decodes a frame whose length field has been stripped.
+   *
+   * @throws IllegalArgumentException if the frame is malformed
+   */
+  static TransportFrame decode(ByteBuf in) {
+    if (in.readableBytes() < HEADER_BYTES) {
+      throw new IllegalArgumentException(
+          "the network frame has an invalid length of " + in.readableBytes() + " bytes");
+    }
+    byte kind = in.readByte();
+    if (kind < REQUEST || kind > FAILED) {
+      throw new IllegalArgumentException("the network frame has the unknown type " + kind);
+    }
+    long id = in.readLong();
+    String subject = kind == REQUEST ? HandshakeRequest.readText(in) : "";
+    byte[] payload = new byte[in.readableBytes()];
+    in.readBytes(payload);
+    return new TransportFrame(kind, id, subject, payload);
+  }
+}

@@ -1,0 +1,100 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.table.DropWatermark;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+
+/** Commits operator commands, such as start, stop and clear, to the Raft log. Thread-safe. */
+public final class OperatorCommandExecutor {
+  /** The maximum number of commands that may await their commit at the same time. */
+  static final int MAX_IN_FLIGHT = 256;
+
+  /**
+   * The maximum number of farms and record kinds whose replication can be stopped at the same time.
+   */
+  static final int MAX_STOPPED = 4096;
+
+  private final Proposer proposer;
+  private final TableView table;
+  private final Duration timeout;
+  private final Semaphore inFlightPermits = new Semaphore(MAX_IN_FLIGHT);
+
+  /**
+   * @param timeout how long to retry a command before it fails
+   */
+  public OperatorCommandExecutor(Proposer proposer, TableView table, Duration timeout) {
+    this.proposer = proposer;
+    this.table = table;
+    this.timeout = timeout;
+  }
+
+  /** Proposes a command and returns a future that completes when this member has applied it. */
+  public CompletableFuture<Void> execute(Entry.Operation operation) {
+    byte[] entry;
+    try {
+      checkLimits(operation);
+      entry = EntryCodec.encode(new Entry.Command(requestId(operation), operation));
+    } catch (IllegalArgumentException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    if (!inFlightPermits.tryAcquire()) {
+      return CompletableFuture.failedFuture(
+          new LogUnavailableException(
+              MAX_IN_FLIGHT + " commands are already in progress. Retry later."));
+    }
+    return proposer
+        .propose(entry, timeout)
+        .whenComplete((committed, error) -> inFlightPermits.release())
+        .thenAccept(OperatorCommandExecutor::requireApplied);
+  }
+
+  private static UUID requestId(Entry.Operation operation) {
+    if (operation instanceof Entry.Operation.Clear clear) {
+      DropWatermark.Target target = DropWatermark.Target.of(clear.kind(), clear.scope());
+      return new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
+    }
+    return UUID.randomUUID();
+  }
+
+  private static void requireApplied(Committed committed) {
+    Outcome outcome = committed.outcome();
+    if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
+      throw new IllegalStateException("a command had the unexpected outcome " + outcome);
+    }
+  }
+
+  private void checkLimits(Entry.Operation operation) {
+    if (operation instanceof Entry.Operation.StartFeed start
+        && !table.startedFeeds().contains(start.feed())
+        && table.startedFeeds().size() >= LocalFeedRegistry.MAX_FEEDS) {
+      throw new IllegalArgumentException(
+          "Cannot start replicating "
+              + start.feed()
+              + ": the limit of "
+              + LocalFeedRegistry.MAX_FEEDS
+              + " replicated farms and record kinds is reached.");
+    }
+    if (operation instanceof Entry.Operation.StopFeed stop
+        && !table.stoppedFeeds().contains(stop.feed())
+        && table.stoppedFeeds().size() >= MAX_STOPPED) {
+      throw new IllegalArgumentException(
+          "Cannot stop replicating "
+              + stop.feed()
+              + ": the limit of "
+              + MAX_STOPPED
+              + " farms and record kinds with stopped replication is reached. Resume one of them"
+              + " with ssyncdctl start, then retry.");
+    }
+  }
+}

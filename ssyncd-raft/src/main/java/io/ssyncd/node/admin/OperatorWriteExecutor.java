@@ -1,0 +1,240 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.node.WriteRequest;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.base.TaskQueue;
+import io.ssyncd.node.feed.FeedWriter;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Executes {@code ssyncdctl write}: waits for a read barrier, then writes the selected sinks in
+ * order, each after any queued promotion write. Runs one request at a time on a dedicated thread.
+ *
+ * <p>On the leader, the write is aborted when the term ends. On a follower, it is not fenced,
+ * because it writes only committed records to local sinks; the report notes a leader change during
+ * the write.
+ */
+public final class OperatorWriteExecutor {
+  private static final Logger log = LoggerFactory.getLogger(OperatorWriteExecutor.class);
+
+  private final NodeConfig config;
+  private final Proposer proposer;
+  private final ReplicatedLog raft;
+  private final TableView table;
+  private final LocalFeedRegistry feeds;
+  private final ReplicaFreshness freshness;
+  private final Supplier<@Nullable LeaderTerm> leaderTerms;
+  private final Runnable onLastKnownWritten;
+  private final TaskQueue tasks = new TaskQueue("the daemon", "ssyncd-operator");
+
+  /**
+   * @param leaderTerms supplies this member's leader term, or null while it is not the leader
+   * @param onLastKnownWritten called after a {@code --last-known} write that covered everything a
+   *     promotion writes and succeeded for at least one sink
+   */
+  public OperatorWriteExecutor(
+      NodeConfig config,
+      Proposer proposer,
+      ReplicatedLog raft,
+      TableView table,
+      LocalFeedRegistry feeds,
+      ReplicaFreshness freshness,
+      Supplier<@Nullable LeaderTerm> leaderTerms,
+      Runnable onLastKnownWritten) {
+    this.config = config;
+    this.proposer = proposer;
+    this.raft = raft;
+    this.table = table;
+    this.feeds = feeds;
+    this.freshness = freshness;
+    this.leaderTerms = leaderTerms;
+    this.onLastKnownWritten = onLastKnownWritten;
+  }
+
+  public CompletableFuture<WriteReport> write(WriteRequest request) {
+    WriteReportBuilder draft =
+        new WriteReportBuilder(request, config.name(), raft, table, freshness);
+    return tasks
+        .submit(CancellableTask.of(() -> run(draft)))
+        .result()
+        .exceptionallyCompose(
+            error -> {
+              if (error instanceof InterruptedException
+                  || error instanceof RejectedExecutionException) {
+                boolean late = error instanceof InterruptedException;
+                draft.addError(
+                    late ? "the daemon is shutting down" : FailureCause.messageOf(error));
+                return CompletableFuture.completedFuture(draft.build(Result.UNAVAILABLE));
+              }
+              log.error("A write that an operator requested failed with an internal error.", error);
+              return CompletableFuture.failedFuture(error);
+            });
+  }
+
+  /** Interrupts the running write and cancels the queued ones. */
+  public void close() {
+    tasks.close(() -> {});
+  }
+
+  private WriteReport run(WriteReportBuilder draft) throws InterruptedException {
+    List<LocalFeed> targets = selectTargets(draft);
+    if (targets.isEmpty()) {
+      return draft.build(Result.REFUSED);
+    }
+    boolean known =
+        draft.request().lastKnown() ? draft.checkReplicaNotEmpty() : awaitReadBarrier(draft);
+    if (!known) {
+      return draft.build(Result.UNAVAILABLE);
+    }
+    Scope scope = draft.request().scope();
+    if (scope != null && !scope.kind().isProxy() && !hasReplicatedRecords(scope, targets)) {
+      draft.addError("the replicated state has no records of " + scope);
+      return draft.build(Result.REFUSED);
+    }
+    draft.captureLogPosition();
+    WriteOrder.Fence fence = fenceFor(draft.request());
+    boolean wrote = false;
+    for (LocalFeed target : targets) {
+      if (isBlockedByIngest(target, draft.request())) {
+        draft.addIngestConflict(target.feed());
+      } else {
+        wrote |= write(target, fence, draft);
+      }
+    }
+    if (wrote && draft.request().lastKnown() && coversFullPromotion(draft.request(), targets)) {
+      onLastKnownWritten.run();
+    }
+    return draft.finish(wrote);
+  }
+
+  /**
+   * Returns whether the replicated state has records for the given table, or records of another
+   * kind that a target sink converts.
+   */
+  private boolean hasReplicatedRecords(Scope scope, List<LocalFeed> targets) {
+    return table.counts().keySet().stream()
+        .anyMatch(
+            held ->
+                held.equals(scope)
+                    || held.kind() != scope.kind()
+                        && targets.stream().anyMatch(target -> target.sink().accepts(held)));
+  }
+
+  /**
+   * Returns whether the request covers everything that a promotion writes. A partial write cannot
+   * show that the host is ready to serve.
+   */
+  private boolean coversFullPromotion(WriteRequest request, List<LocalFeed> targets) {
+    Scope scope = request.scope();
+    boolean wholeFeeds = scope == null || scope.kind().isProxy();
+    return !request.dryRun()
+        && wholeFeeds
+        && targets.containsAll(feeds.open(config.promotion().write()));
+  }
+
+  private WriteOrder.Fence fenceFor(WriteRequest request) {
+    LeaderTerm leaderTerm = leaderTerms.get();
+    return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
+  }
+
+  private static boolean isBlockedByIngest(LocalFeed local, WriteRequest request) {
+    return local.feed().kind().isProxy()
+        && local.sourceStatus().isIngesting()
+        && !request.force()
+        && !request.dryRun();
+  }
+
+  /**
+   * Returns the farms and record kinds to write, in promotion order. Adds an error to the report if
+   * there are none.
+   */
+  private List<LocalFeed> selectTargets(WriteReportBuilder draft) {
+    WriteRequest request = draft.request();
+    Scope scope = request.scope();
+    if (config.witness()) {
+      draft.addError(config.name() + " is a witness and has no Pound or kernel tables to write to");
+      return List.of();
+    }
+    if (scope != null && !request.kinds().contains(scope.kind())) {
+      draft.addError(
+          scope.kind(), scope + " is not one of the record kinds that the command selected");
+      return List.of();
+    }
+    List<Kind> order = config.promotion().write();
+    List<LocalFeed> targets =
+        feeds.all().stream()
+            .filter(local -> request.kinds().contains(local.feed().kind()))
+            .filter(local -> scope == null || local.feed().covers(scope))
+            .sorted(Comparator.comparingInt(local -> writeOrderIndex(order, local.feed().kind())))
+            .toList();
+    if (targets.isEmpty()) {
+      draft.addError(
+          scope != null
+              ? "replication of " + scope + " is not started on this member"
+              : "replication is not started on this member for any of the requested record kinds");
+    }
+    return targets;
+  }
+
+  /** Returns a record kind's sort position. Kinds that a promotion does not write come last. */
+  private static int writeOrderIndex(List<Kind> order, Kind kind) {
+    return order.contains(kind) ? order.indexOf(kind) : order.size() + kind.ordinal();
+  }
+
+  private boolean awaitReadBarrier(WriteReportBuilder draft) throws InterruptedException {
+    try {
+      proposer.awaitReadBarrier();
+      return true;
+    } catch (LogUnavailableException e) {
+      draft.addError(
+          e.getMessage()
+              + " Use --last-known to write the local replica's records to Pound or the kernel"
+              + " anyway.");
+      return false;
+    }
+  }
+
+  /** Writes one sink, or inspects it in a dry run, and returns whether that completed. */
+  private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteReportBuilder draft)
+      throws InterruptedException {
+    WriteOrder order = WriteOrder.ofRequest(table, draft.request(), fence);
+    CancellableTask<List<ScopeReport>> write =
+        local.writer().write(order, FeedWriter.Purpose.OPERATOR);
+    try {
+      draft.add(write.result().get());
+      return true;
+    } catch (ExecutionException e) {
+      String text = FailureCause.messageOf(FailureCause.unwrap(e));
+      String feed = local.feed().toString();
+      draft.addError(local.feed().kind(), text.startsWith(feed) ? text : feed + ": " + text);
+      return false;
+    } catch (InterruptedException e) {
+      write.stop();
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,216 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.PurgeReport;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.DropWatermark;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableCopy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Erases records from the replicated state and from every member's Raft files; see
+ * docs/internals/design/replicated-state.md. Blocks the caller. Thread-safe; one purge runs at a
+ * time on this member.
+ */
+public final class PurgeCoordinator {
+  private static final Logger log = LoggerFactory.getLogger(PurgeCoordinator.class);
+
+  /** The purge fails if one of its log entries is not committed within this time. */
+  private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(30);
+
+  /** How long to wait for the members to take their snapshots after a purge. */
+  private static final Duration COMPACTION_TIMEOUT = Duration.ofSeconds(30);
+
+  private static final long POLL_INTERVAL_MS = 100;
+
+  /**
+   * The size of one padding entry. A few hundred of them fill a log segment and force a new one.
+   */
+  private static final int PADDING_BYTES = 96 * 1024;
+
+  /** Extra padding entries, because a log segment can exceed its nominal size by this many. */
+  private static final int SLACK_STEPS = 3;
+
+  private final String self;
+  private final ReplicatedLog raft;
+  private final SessionTable table;
+  private final ClusterMemberView members;
+  private final PurgeLogCompactor compactor;
+  private final Proposer proposer;
+  private final AtomicBoolean busy = new AtomicBoolean();
+
+  /**
+   * @param compactor reports up to which purge this member's own files are compacted
+   */
+  public PurgeCoordinator(
+      NodeConfig config,
+      ReplicatedLog raft,
+      SessionTable table,
+      Proposer proposer,
+      ClusterMemberView members,
+      PurgeLogCompactor compactor) {
+    this.self = config.name();
+    this.raft = raft;
+    this.table = table;
+    this.members = members;
+    this.compactor = compactor;
+    this.proposer = proposer;
+  }
+
+  public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException {
+    if (!busy.compareAndSet(false, true)) {
+      throw new LogUnavailableException("Another purge is in progress on this member.");
+    }
+    try {
+      if (table.restoring().isPresent()) {
+        throw new LogUnavailableException(
+            "Cannot purge while a snapshot restore is unfinished. Complete the restore, or run"
+                + " ssyncdctl snapshot abandon.");
+      }
+      SortedMap<Scope, List<Mutation>> found = findDeletions(filter);
+      SortedMap<Scope, Integer> counts = new TreeMap<>();
+      found.forEach((scope, deletes) -> counts.put(scope, deletes.size()));
+      if (dryRun) {
+        return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
+      }
+      // Commit the purge time first, because a purge that is repeated after a failure no longer
+      // finds the records.
+      commitWatermarks(found);
+      long end = commit(found);
+      log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
+      return awaitCompaction(counts, end);
+    } finally {
+      busy.set(false);
+    }
+  }
+
+  private SortedMap<Scope, List<Mutation>> findDeletions(Predicate<SessionRecord> filter)
+      throws LogUnavailableException, InterruptedException {
+    proposer.awaitReadBarrier();
+    SortedMap<Scope, List<Mutation>> found = new TreeMap<>();
+    TableCopy copy = table.copy();
+    for (Map.Entry<Scope, List<SessionRecord>> scope : copy.records().entrySet()) {
+      List<Mutation> deletes = new ArrayList<>();
+      for (SessionRecord record : scope.getValue()) {
+        if (filter.test(record)) {
+          deletes.add(new Mutation.Delete(record.key()));
+        }
+      }
+      if (!deletes.isEmpty()) {
+        found.put(scope.getKey(), deletes);
+      }
+    }
+    return found;
+  }
+
+  /**
+   * Commits the time of the purge, so that copies left in Pound or the kernel are not replicated
+   * again, even after a restart.
+   */
+  private void commitWatermarks(SortedMap<Scope, List<Mutation>> found)
+      throws LogUnavailableException, InterruptedException {
+    for (Scope scope : found.keySet()) {
+      DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
+      UUID request = new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
+      var unused =
+          proposer.commit(
+              EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)), COMMIT_TIMEOUT);
+    }
+  }
+
+  /**
+   * Commits the deletions, then pads the Raft log until a new segment starts. Returns the index of
+   * the last entry.
+   */
+  private long commit(SortedMap<Scope, List<Mutation>> found)
+      throws LogUnavailableException, InterruptedException {
+    BatchBuilder step = new BatchBuilder();
+    for (List<Mutation> deletes : found.values()) {
+      for (Mutation delete : deletes) {
+        if (!step.add(delete)) {
+          commitDeletes(step);
+          boolean unused = step.add(delete);
+        }
+      }
+    }
+    if (!step.isEmpty()) {
+      commitDeletes(step);
+    }
+    long steps = raft.fileBytes() / PADDING_BYTES + SLACK_STEPS;
+    for (long i = 1; i < steps; i++) {
+      commitPadding(step);
+    }
+    return commitLastPadding(step);
+  }
+
+  private void commitDeletes(BatchBuilder step)
+      throws LogUnavailableException, InterruptedException {
+    commitAndClear(step, step.encodePurge(0, /* last= */ false));
+  }
+
+  private void commitPadding(BatchBuilder step)
+      throws LogUnavailableException, InterruptedException {
+    commitAndClear(step, step.encodePurge(PADDING_BYTES, /* last= */ false));
+  }
+
+  /** Commits the entry that ends the purge, and returns its index. */
+  private long commitLastPadding(BatchBuilder step)
+      throws LogUnavailableException, InterruptedException {
+    return commitAndClear(step, step.encodePurge(PADDING_BYTES, /* last= */ true));
+  }
+
+  private long commitAndClear(BatchBuilder step, byte[] entry)
+      throws LogUnavailableException, InterruptedException {
+    step.clear();
+    return proposer.commit(entry, COMMIT_TIMEOUT).index();
+  }
+
+  /**
+   * Waits, with a timeout, until every reachable member reports that the purged records are gone
+   * from its disk.
+   */
+  private PurgeReport awaitCompaction(SortedMap<Scope, Integer> counts, long end)
+      throws InterruptedException {
+    long until = System.nanoTime() + COMPACTION_TIMEOUT.toNanos();
+    while (true) {
+      List<String> done = new ArrayList<>();
+      List<String> open = new ArrayList<>();
+      List<String> away = new ArrayList<>();
+      for (ClusterMemberView.MemberInfo known : members.listMembers()) {
+        String name = known.member().name();
+        boolean own = name.equals(self);
+        long purged =
+            own
+                ? compactor.compactedIndex()
+                : known.notice() == null ? 0 : known.notice().purgedIndex();
+        (purged >= end ? done : own || known.member().reachable() ? open : away).add(name);
+      }
+      if (open.isEmpty() || System.nanoTime() - until >= 0) {
+        return new PurgeReport(counts, end, done, open, away);
+      }
+      Thread.sleep(POLL_INTERVAL_MS);
+    }
+  }
+}

@@ -1,0 +1,166 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.node.WriteRequest;
+import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.table.TableView;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Builds the report of an operator's write. Not thread-safe. */
+final class WriteReportBuilder {
+  private final WriteRequest request;
+  private final String node;
+  private final ReplicatedLog raft;
+  private final TableView table;
+  private final ReplicaFreshness freshness;
+  private final long beganNanos = System.nanoTime();
+  private final List<ScopeReport> reports = new ArrayList<>();
+  private final List<String> errors = new ArrayList<>();
+  private final List<String> notes = new ArrayList<>();
+  private final Map<Kind, Integer> errorsByKind = new HashMap<>();
+  private boolean refusedWhileIngesting;
+  private boolean failed;
+  private long index;
+  private long term;
+  private long epoch;
+  private long ageMs;
+
+  WriteReportBuilder(
+      WriteRequest request,
+      String node,
+      ReplicatedLog raft,
+      TableView table,
+      ReplicaFreshness freshness) {
+    this.request = request;
+    this.node = node;
+    this.raft = raft;
+    this.table = table;
+    this.freshness = freshness;
+    captureLogPosition();
+  }
+
+  WriteRequest request() {
+    return request;
+  }
+
+  /** Records the log index, term, epoch and age of the state that is about to be written. */
+  void captureLogPosition() {
+    LogStatus status = raft.status();
+    index = table.appliedIndex();
+    epoch = table.epoch();
+    term = status.term();
+    ageMs = request.lastKnown() ? replicaAgeMs() : 0;
+  }
+
+  /**
+   * Returns whether the local replica has any state to write, and adds an error if it is empty or
+   * outdated. A member that started without a quorum has only loaded its snapshot, because it needs
+   * a quorum to learn the commit index.
+   */
+  boolean checkReplicaNotEmpty() {
+    if (table.appliedIndex() == 0) {
+      addError(
+          "no records were written, because the local replica is empty: this member has no snapshot"
+              + " and has had no quorum since it started");
+      return false;
+    }
+    if (isBehind()) {
+      addError(
+          "the local replica is out of date: it is at log entry "
+              + table.appliedIndex()
+              + ", but had reached entry "
+              + freshness.index()
+              + " before the restart; the remaining entries are applied when the quorum returns");
+    }
+    return true;
+  }
+
+  private boolean isBehind() {
+    return table.appliedIndex() < freshness.index();
+  }
+
+  private long replicaAgeMs() {
+    long known = freshness.ageMs();
+    long snapshotAtMs = isBehind() ? raft.figures().snapshotAtMs() : 0;
+    return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
+  }
+
+  void add(List<ScopeReport> more) {
+    reports.addAll(more);
+  }
+
+  /** Records an error that prevented all or part of a write. */
+  void addError(String text) {
+    errors.add(text);
+    failed = true;
+  }
+
+  /** Records an error that concerns only one kind. */
+  void addError(Kind kind, String text) {
+    addError(text);
+    errorsByKind.merge(kind, 1, Integer::sum);
+  }
+
+  /**
+   * Records that a write was refused because this leader is ingesting sessions from the farm's
+   * Pound.
+   */
+  void addIngestConflict(Feed feed) {
+    errors.add(
+        feed
+            + ": the write was refused, because this leader is replicating new sessions from the"
+            + " farm's Pound, and sessions created during a write would be lost (use --force to"
+            + " write anyway)");
+    errorsByKind.merge(feed.kind(), 1, Integer::sum);
+    refusedWhileIngesting = true;
+  }
+
+  /**
+   * Builds the report of a finished write.
+   *
+   * @param wrote whether any sink was written, or inspected in a dry run
+   */
+  WriteReport finish(boolean wrote) {
+    if (table.epoch() != epoch) {
+      notes.add(
+          "A leader took over during this write (new leader epoch "
+              + table.epoch()
+              + ", previously "
+              + epoch
+              + "), so the written records may be out of date. Repeat ssyncdctl write to include"
+              + " later changes.");
+    }
+    if (!wrote) {
+      boolean refused = refusedWhileIngesting && !failed;
+      return build(refused ? Result.NOT_WHILE_INGESTING : Result.UNAVAILABLE);
+    }
+    boolean complete = errors.isEmpty() && reports.stream().allMatch(ScopeReport::complete);
+    return build(complete ? Result.OK : Result.PARTIAL);
+  }
+
+  WriteReport build(Result result) {
+    return new WriteReport(
+        result,
+        request.dryRun(),
+        request.lastKnown(),
+        ageMs,
+        node,
+        index,
+        term,
+        epoch,
+        (System.nanoTime() - beganNanos) / 1_000_000,
+        reports,
+        errors,
+        notes,
+        errorsByKind);
+  }
+}

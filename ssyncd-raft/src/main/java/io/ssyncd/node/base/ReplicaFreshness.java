@@ -1,0 +1,70 @@
+package io.ssyncd.node.base;
+
+import io.ssyncd.log.LogStatus;
+import java.time.Duration;
+
+/**
+ * Tracks, across restarts, when and at which log index the local replica was last known to be up to
+ * date. This gives the age of the state that {@code write --last-known} writes. Thread-safe.
+ */
+public final class ReplicaFreshness {
+  private static final Duration SAVE_INTERVAL = Duration.ofSeconds(5);
+
+  private final DataDirectory directory;
+  private volatile long upToDateAtMs;
+  private volatile long index;
+  private volatile long savedAtMs;
+
+  public ReplicaFreshness(DataDirectory directory) {
+    this.directory = directory;
+    this.upToDateAtMs = directory.readUpToDateAtMs().orElse(0);
+    this.index = directory.readUpToDateIndex();
+    // Treat the loaded time as already saved, so that the file is rewritten only after this process
+    // has caught up.
+    this.savedAtMs = upToDateAtMs;
+  }
+
+  /**
+   * Marks the replica as up to date if there is a quorum and all committed entries are applied.
+   *
+   * @param tableIndex the last log index applied to the replicated state
+   */
+  public void update(LogStatus status, long tableIndex) {
+    if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
+      upToDateAtMs = System.currentTimeMillis();
+      index = tableIndex;
+    }
+  }
+
+  /**
+   * Saves the time and index to disk if the time has advanced by at least five seconds. May block
+   * on disk I/O.
+   */
+  public void saveIfDue() {
+    long current = upToDateAtMs;
+    if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
+      savedAtMs = current;
+      directory.saveFreshness(current, index);
+    }
+  }
+
+  /**
+   * Returns whether the replica has never been up to date, even before a restart, which means that
+   * this member is new.
+   */
+  public boolean wasNeverUpToDate() {
+    return upToDateAtMs == 0;
+  }
+
+  /**
+   * Returns the milliseconds since the replica was last up to date, or since 1970 if it never was.
+   */
+  public long ageMs() {
+    return Math.max(0, System.currentTimeMillis() - upToDateAtMs);
+  }
+
+  /** Returns the applied log index when the replica was last up to date, or 0 if it never was. */
+  public long index() {
+    return index;
+  }
+}

@@ -1,0 +1,198 @@
+package io.ssyncd.node.clock;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.MemberStatusMessage;
+import java.time.Duration;
+import java.util.List;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Estimates how far the clock that timestamped the kernel records is ahead of this host's clock, so
+ * that a record has the same age on every host. That clock belongs to the last leader seen
+ * ingesting, because each new leader converts the timestamps to its own clock; see {@link
+ * TimestampRebase}. The estimate is stored against the local monotonic clock and survives the
+ * leader's death.
+ *
+ * <p>No correction applies if the offset is within the estimate's error or {@link #MIN_CORRECTION},
+ * or after the leader's clock has jumped.
+ *
+ * <p>Only the node thread may call {@link #update} and {@link #switchToLocalClock}; {@link
+ * #aheadMs} is thread-safe.
+ */
+public final class LeaderClockOffset {
+  /**
+   * Smaller offsets are ignored: they are within the precision of kernel jiffies and do not justify
+   * rewriting all entries.
+   */
+  static final Duration MIN_CORRECTION = Duration.ofMillis(5);
+
+  /**
+   * How long a precise estimate is preferred over newer, less precise ones. Clocks drift by about 3
+   * ms in this time, which is less than {@link #MIN_CORRECTION}.
+   */
+  static final Duration ESTIMATE_RETENTION = Duration.ofMinutes(1);
+
+  /**
+   * The error that rounding both clocks to milliseconds can add to the difference between two
+   * estimates.
+   */
+  private static final long ROUNDING_ERROR_MS = 2;
+
+  private static final long LOG_THRESHOLD_MS = 100;
+  private static final Logger log = LoggerFactory.getLogger(LeaderClockOffset.class);
+
+  private final HostClock clock;
+  private final PeerClocks peers;
+  private final Runnable onChange;
+  private volatile long aheadMs;
+
+  /** The leader whose clock timestamped the records; null if unknown or if it is this member. */
+  private @Nullable String ingestingLeader;
+
+  /** How far the leader's wall clock is ahead of this host's monotonic clock. */
+  private long aheadOfMonotonicMs;
+
+  private Duration error = Duration.ZERO;
+
+  /** The time of the last offset measurement, on this host's monotonic clock. */
+  private long measuredMs;
+
+  private boolean hasEstimate;
+  private long lastLoggedOffsetMs;
+  private boolean leaderClockJumped;
+
+  /**
+   * @param onChange called on the node thread when {@link #aheadMs} changes
+   */
+  public LeaderClockOffset(HostClock clock, Runnable onChange) {
+    this.clock = clock;
+    this.peers = new PeerClocks(clock);
+    this.onChange = onChange;
+  }
+
+  /**
+   * Returns how far the clock that timestamped the kernel records is ahead of this host's clock, in
+   * milliseconds.
+   */
+  public long aheadMs() {
+    return aheadMs;
+  }
+
+  /**
+   * Resets the offset to zero. Called once this leader has converted all record timestamps to its
+   * own clock.
+   */
+  void switchToLocalClock() {
+    resetEstimate(null);
+    setOffset(0);
+  }
+
+  /**
+   * Determines which leader is ingesting and updates the clock offset estimates. Call several times
+   * a second.
+   */
+  public void update(List<ClusterMemberView.MemberInfo> members, String self) {
+    peers.update(members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
+    OptionalLong ours = clock.aheadOfSteadyMillis();
+    if (ours.isPresent()) {
+      update(members, self, ours.getAsLong());
+    }
+  }
+
+  /**
+   * @param localWallOffsetMs how far the local wall clock is ahead of the monotonic clock; read
+   *     only once, because a thread pause between two readings would look like a clock offset
+   */
+  private void update(
+      List<ClusterMemberView.MemberInfo> members, String self, long localWallOffsetMs) {
+    for (ClusterMemberView.MemberInfo each : members) {
+      MemberStatusMessage notice = each.notice();
+      if (each.member().role() == Role.LEADER
+          && !each.member().name().equals(self)
+          && notice != null
+          && notice.state() == NodeState.INGESTING) {
+        if (!each.member().name().equals(ingestingLeader)) {
+          resetEstimate(each.member().name());
+        }
+        if (each.member().clock() != null) {
+          addMeasurement(each.member().clock(), localWallOffsetMs);
+        }
+      }
+    }
+    if (ingestingLeader == null || !hasEstimate || leaderClockJumped) {
+      setOffset(0);
+      return;
+    }
+    long ahead = aheadOfMonotonicMs - localWallOffsetMs;
+    long slack = Math.max(MIN_CORRECTION.toMillis(), error.toMillis());
+    long wanted = Math.abs(ahead) <= slack ? 0 : ahead;
+    // Ignore small changes of the estimate, because each change rewrites every kernel entry.
+    if (Math.abs(wanted - aheadMs) > slack) {
+      setOffset(wanted);
+    }
+  }
+
+  private void resetEstimate(@Nullable String next) {
+    ingestingLeader = next;
+    hasEstimate = false;
+    leaderClockJumped = false;
+  }
+
+  private void addMeasurement(ClockOffset offset, long localWallOffsetMs) {
+    long now = offset.ahead().toMillis() + localWallOffsetMs;
+    if (hasEstimate && isWorseEstimate(offset, now)) {
+      return;
+    }
+    if (hasEstimate
+        && Math.abs(now - aheadOfMonotonicMs) >= HostClock.LEAST_JUMP.toMillis()
+        && !leaderClockJumped) {
+      leaderClockJumped = true;
+      log.warn(
+          "The clock of leader {} jumped by {} ms. This host stops correcting xt_recent and"
+              + " nftables timestamps for the clock offset until another member becomes leader.",
+          ingestingLeader,
+          now - aheadOfMonotonicMs);
+    }
+    aheadOfMonotonicMs = now;
+    error = offset.error();
+    measuredMs = clock.steadyMillis();
+    hasEstimate = true;
+  }
+
+  /**
+   * Returns whether a new measurement is less precise than the current estimate and consistent with
+   * it. Ignoring such measurements avoids rewriting kernel entries whenever a busy member's
+   * round-trip time varies.
+   */
+  private boolean isWorseEstimate(ClockOffset offset, long now) {
+    long mostApart = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;
+    return offset.error().compareTo(error) > 0
+        && clock.steadyMillis() - measuredMs < ESTIMATE_RETENTION.toMillis()
+        && Math.abs(now - aheadOfMonotonicMs) <= mostApart;
+  }
+
+  private void setOffset(long ahead) {
+    if (ahead == aheadMs) {
+      return;
+    }
+    aheadMs = ahead;
+    // Log only large changes, because the estimate constantly varies by a few milliseconds.
+    if (ahead != 0 && Math.abs(ahead - lastLoggedOffsetMs) >= LOG_THRESHOLD_MS) {
+      lastLoggedOffsetMs = ahead;
+      log.info(
+          "The xt_recent and nftables records carry timestamps from {}, whose clock is {} ms ahead"
+              + " of this host's (+/- {} ms). This host corrects the timestamps by that offset.",
+          ingestingLeader,
+          ahead,
+          error.toNanos() / 1e6);
+    }
+    onChange.run();
+  }
+}

@@ -1,0 +1,135 @@
+package io.ssyncd.node.clock;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A view of the replicated state that converts the timestamps of kernel records to this host's
+ * clock. Digests still describe the unconverted records. Thread-safe.
+ */
+public final class LocalTimeTableView implements TableView {
+  private final TableView table;
+  private final LongSupplier aheadMs;
+  private final HostClock clock;
+
+  /**
+   * @param aheadMs supplies how far the clock that timestamped the records is ahead of this host's
+   *     clock
+   */
+  public LocalTimeTableView(TableView table, LongSupplier aheadMs) {
+    this(table, aheadMs, HostClock.system());
+  }
+
+  LocalTimeTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
+    this.clock = clock;
+    this.table = table;
+    this.aheadMs = aheadMs;
+  }
+
+  @Override
+  public @Nullable SessionRecord get(SessionKey key) {
+    SessionRecord held = table.get(key);
+    return held == null ? null : held.later(-aheadMs.getAsLong());
+  }
+
+  @Override
+  public OptionalLong droppedAtMs(SessionKey key) {
+    OptionalLong at = table.droppedAtMs(key);
+    return at.isEmpty() ? at : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+  }
+
+  @Override
+  public OptionalLong dropWatermarkMs(Scope scope) {
+    OptionalLong at = table.dropWatermarkMs(scope);
+    return at.isEmpty() || scope.kind().isProxy()
+        ? at
+        : OptionalLong.of(at.getAsLong() + aheadOfClusterTimeMs(scope.kind()));
+  }
+
+  /** Returns how far this host's timestamps for a record kind are ahead of cluster time. */
+  private long aheadOfClusterTimeMs(Kind kind) {
+    long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
+    long leadersMs = aheadMs.getAsLong();
+    // Cluster time ignores small offsets, for which the leader's clock is the better estimate.
+    return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
+  }
+
+  @Override
+  public Map<SessionRecord, Integer> groups(Scope scope) {
+    return aheadMs.getAsLong() == 0 ? table.groups(scope) : TableView.super.groups(scope);
+  }
+
+  /**
+   * Returns a view for the leader, whose records already use its own clock. Only the times of clear
+   * and purge commands are converted.
+   */
+  public static TableView ofLeader(TableView table) {
+    return new LocalTimeTableView(table, () -> 0);
+  }
+
+  @Override
+  public List<SessionRecord> records(Scope scope) {
+    List<SessionRecord> held = table.records(scope);
+    long ahead = aheadMs.getAsLong();
+    return scope.kind().isProxy() || ahead == 0
+        ? held
+        : held.stream().map(each -> each.later(-ahead)).toList();
+  }
+
+  @Override
+  public SortedMap<Scope, Integer> counts() {
+    return table.counts();
+  }
+
+  @Override
+  public int count(Kind kind) {
+    return table.count(kind);
+  }
+
+  @Override
+  public SortedSet<Feed> startedFeeds() {
+    return table.startedFeeds();
+  }
+
+  @Override
+  public SortedSet<Feed> stoppedFeeds() {
+    return table.stoppedFeeds();
+  }
+
+  @Override
+  public long epoch() {
+    return table.epoch();
+  }
+
+  @Override
+  public @Nullable String ingester() {
+    return table.ingester();
+  }
+
+  @Override
+  public long appliedIndex() {
+    return table.appliedIndex();
+  }
+
+  @Override
+  public String digest() {
+    return table.digest();
+  }
+
+  @Override
+  public String digest(Scope scope) {
+    return table.digest(scope);
+  }
+}

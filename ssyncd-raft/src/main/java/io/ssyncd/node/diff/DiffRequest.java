@@ -1,0 +1,132 @@
+package io.ssyncd.node.diff;
+
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.UUID;
+
+/**
+ * A request for part of another member's replicated state during a comparison. The encoding is
+ * {@code version u8 | type u8 | request u64 u64}, followed by the type's fields. Strings use {@link
+ * DataOutputStream#writeUTF}.
+ */
+sealed interface DiffRequest {
+  /**
+   * The version of the wire format. Increase it for any change; members reject unknown versions.
+   */
+  byte VERSION = 1;
+
+  /** Returns the ID of the comparison, which is also the ID of its marker entry in the Raft log. */
+  UUID request();
+
+  /**
+   * Instructs a member to freeze a copy of its state when it applies the comparison's marker entry.
+   */
+  record Prepare(UUID request) implements DiffRequest {}
+
+  /**
+   * Requests the record count and digest of each farm, table and map.
+   *
+   * @param offset the number of results already received
+   */
+  record Summary(UUID request, int offset) implements DiffRequest {}
+
+  /** Requests the digests of the hash buckets of one farm, table or map. */
+  record Buckets(UUID request, Scope scope, int count) implements DiffRequest {}
+
+  /**
+   * Requests the records of one hash bucket.
+   *
+   * @param offset the number of records already received
+   */
+  record Records(UUID request, Scope scope, int count, int bucket, int offset)
+      implements DiffRequest {}
+
+  /** Ends the comparison, so that the member can release its frozen copy. */
+  record Done(UUID request) implements DiffRequest {}
+
+  /** Returns this request in wire format. */
+  default byte[] encode() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream to = new DataOutputStream(bytes)) {
+      to.writeByte(VERSION);
+      to.writeByte(typeCode());
+      to.writeLong(request().getMostSignificantBits());
+      to.writeLong(request().getLeastSignificantBits());
+      if (this instanceof Summary summary) {
+        to.writeInt(summary.offset());
+      } else if (this instanceof Buckets buckets) {
+        writeScope(buckets.scope(), to);
+        to.writeInt(buckets.count());
+      } else if (this instanceof Records records) {
+        writeScope(records.scope(), to);
+        to.writeInt(records.count());
+        to.writeInt(records.bucket());
+        to.writeInt(records.offset());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return bytes.toByteArray();
+  }
+
+  private int typeCode() {
+    return this instanceof Prepare
+        ? 1
+        : this instanceof Summary
+            ? 2
+            : this instanceof Buckets ? 3 : this instanceof Records ? 4 : 5;
+  }
+
+  static void writeScope(Scope scope, DataOutputStream to) throws IOException {
+    to.writeByte(scope.kind().code());
+    to.writeUTF(scope.name());
+  }
+
+  static Scope readScope(DataInputStream from) throws IOException {
+    int code = from.readByte();
+    for (Kind kind : Kind.values()) {
+      if (kind.code() == code) {
+        return new Scope(kind, from.readUTF());
+      }
+    }
+    throw new IllegalArgumentException(
+        "the comparison request has the unknown record kind " + code);
+  }
+
+  /**
+   * Parses a request from wire format.
+   *
+   * @throws IllegalArgumentException if the bytes are malformed or have an unsupported version
+   */
+  static DiffRequest decode(byte[] bytes) {
+    try (DataInputStream from = new DataInputStream(new ByteArrayInputStream(bytes))) {
+      int version = from.readByte();
+      if (version != VERSION) {
+        throw new IllegalArgumentException(
+            "the comparison request has the unsupported version " + version);
+      }
+      int step = from.readByte();
+      UUID request = new UUID(from.readLong(), from.readLong());
+      return switch (step) {
+        case 1 -> new Prepare(request);
+        case 2 -> new Summary(request, from.readInt());
+        case 3 -> new Buckets(request, readScope(from), from.readInt());
+        case 4 ->
+            new Records(request, readScope(from), from.readInt(), from.readInt(), from.readInt());
+        case 5 -> new Done(request);
+        default ->
+            throw new IllegalArgumentException(
+                "the comparison request has the unknown step " + step);
+      };
+    } catch (IOException e) {
+      throw new IllegalArgumentException(
+          "the comparison request of " + bytes.length + " bytes is malformed: " + e, e);
+    }
+  }
+}

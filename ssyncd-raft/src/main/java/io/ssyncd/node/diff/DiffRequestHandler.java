@@ -1,0 +1,139 @@
+package io.ssyncd.node.diff;
+
+import io.ssyncd.log.RecordCodec;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.ScopeBuckets;
+import java.io.ByteArrayOutputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+
+/**
+ * Responds to comparison requests from a frozen copy of the replicated state. A response is {@code
+ * status u8}, followed by:
+ *
+ * <ul>
+ *   <li>Summary: {@code index i64 | metadata text | more u8 | n u16}, then n times {@code scope |
+ *       count u32 | digest i64}
+ *   <li>Buckets: {@code n u32 | digest i64[n]}
+ *   <li>Records: {@code more u8 | n u16}, then n times {@code length u16} and a record in {@link
+ *       RecordCodec} format
+ * </ul>
+ */
+final class DiffRequestHandler {
+  /** Response status: the request succeeded, and any payload follows. */
+  static final byte OK = 0;
+
+  /** Response status: this member has not applied the comparison's marker entry yet. */
+  static final byte WAIT = 1;
+
+  /** Response status: the comparison is unknown or has expired. */
+  static final byte GONE = 2;
+
+  /** Response status: this member takes part in too many comparisons. */
+  static final byte BUSY = 3;
+
+  /**
+   * The maximum size of the records in one response, which keeps it below the transport's message
+   * limit.
+   */
+  private static final int MAX_RESPONSE_BYTES = 192 * 1024;
+
+  private final FrozenTableRegistry tables;
+
+  DiffRequestHandler(FrozenTableRegistry tables) {
+    this.tables = tables;
+  }
+
+  /**
+   * Returns the encoded response. Takes up to a second for a million records.
+   *
+   * @throws IllegalArgumentException if the request is invalid
+   */
+  byte[] handle(DiffRequest question) throws IOException {
+    if (question instanceof DiffRequest.Prepare) {
+      return statusResponse(tables.prepare(question.request()) ? OK : BUSY);
+    }
+    if (question instanceof DiffRequest.Done) {
+      tables.drop(question.request());
+      return statusResponse(OK);
+    }
+    FrozenTable table = tables.find(question.request());
+    if (table == null) {
+      return statusResponse(tables.isKnown(question.request()) ? WAIT : GONE);
+    }
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream to = new DataOutputStream(bytes)) {
+      to.writeByte(OK);
+      if (question instanceof DiffRequest.Summary summary) {
+        writeSummary(table, summary.offset(), to);
+      } else if (question instanceof DiffRequest.Buckets buckets) {
+        writeBuckets(table.buckets(buckets.scope(), buckets.count()), to);
+      } else if (question instanceof DiffRequest.Records records) {
+        writeRecords(table, records, to);
+      }
+    }
+    return bytes.toByteArray();
+  }
+
+  private static byte[] statusResponse(byte status) {
+    return new byte[] {status};
+  }
+
+  private static void writeSummary(FrozenTable table, int after, DataOutputStream to)
+      throws IOException {
+    List<Scope> scopes = table.scopes();
+    to.writeLong(table.index());
+    to.writeUTF(truncate(table.metadata()));
+    int end = Math.min(scopes.size(), Math.max(0, after) + 500);
+    to.writeBoolean(end < scopes.size());
+    to.writeShort(Math.max(0, end - after));
+    for (int i = Math.max(0, after); i < end; i++) {
+      Scope scope = scopes.get(i);
+      DiffRequest.writeScope(scope, to);
+      to.writeInt(table.records(scope).size());
+      to.writeLong(ScopeBuckets.of(scope, table.records(scope), 1).digest(0));
+    }
+  }
+
+  /**
+   * Truncates text to fit {@code writeUTF}, and appends a hash so that differences remain
+   * detectable.
+   */
+  private static String truncate(String text) {
+    return text.length() > 8000 ? text.substring(0, 8000) + "... " + text.hashCode() : text;
+  }
+
+  private static void writeBuckets(ScopeBuckets buckets, DataOutputStream to) throws IOException {
+    to.writeInt(buckets.count());
+    for (int i = 0; i < buckets.count(); i++) {
+      to.writeLong(buckets.digest(i));
+    }
+  }
+
+  private static void writeRecords(
+      FrozenTable table, DiffRequest.Records wanted, DataOutputStream to) throws IOException {
+    ScopeBuckets buckets = table.buckets(wanted.scope(), wanted.count());
+    if (wanted.bucket() < 0 || wanted.bucket() >= buckets.count() || wanted.offset() < 0) {
+      throw new IllegalArgumentException(
+          "the comparison request names the unknown hash bucket " + wanted.bucket());
+    }
+    List<SessionRecord> records = buckets.records(wanted.bucket());
+    int end = Math.min(wanted.offset(), records.size());
+    int bytes = 0;
+    while (end < records.size()
+        && bytes + 2 + RecordCodec.size(records.get(end)) <= MAX_RESPONSE_BYTES) {
+      bytes += 2 + RecordCodec.size(records.get(end++));
+    }
+    to.writeBoolean(end < records.size());
+    to.writeShort(Math.max(0, end - wanted.offset()));
+    for (int i = wanted.offset(); i < end; i++) {
+      ByteBuffer buffer = ByteBuffer.allocate(RecordCodec.size(records.get(i)));
+      RecordCodec.write(records.get(i), buffer);
+      to.writeShort(buffer.position());
+      to.write(buffer.array(), 0, buffer.position());
+    }
+  }
+}

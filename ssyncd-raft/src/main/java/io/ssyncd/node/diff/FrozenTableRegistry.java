@@ -1,0 +1,104 @@
+package io.ssyncd.node.diff;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableListener;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds up to {@value #MAX_COMPARISONS} frozen copies of the replicated state for comparisons, each
+ * until one minute after its last use. A copy needs about 10 MB of references per million records,
+ * and keeps deleted records in memory. Thread-safe.
+ */
+final class FrozenTableRegistry implements TableListener {
+  /** The maximum number of comparisons in which a member takes part at once. */
+  static final int MAX_COMPARISONS = 2;
+
+  private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(1);
+
+  private final SessionTable table;
+  private final Map<UUID, PendingComparison> comparisons = new LinkedHashMap<>();
+
+  private static final class PendingComparison {
+    private long usedNanos = System.nanoTime();
+    private @Nullable FrozenTable frozen;
+  }
+
+  FrozenTableRegistry(SessionTable table) {
+    this.table = table;
+  }
+
+  /**
+   * Registers a comparison, so that the state is copied when its marker entry is applied. Returns
+   * false if too many are registered.
+   */
+  synchronized boolean prepare(UUID request) {
+    dropExpired();
+    if (!comparisons.containsKey(request) && comparisons.size() == MAX_COMPARISONS) {
+      return false;
+    }
+    comparisons.computeIfAbsent(request, unused -> new PendingComparison());
+    return true;
+  }
+
+  /** Returns whether the comparison is registered and has not expired. */
+  synchronized boolean isKnown(UUID request) {
+    return comparisons.containsKey(request);
+  }
+
+  /**
+   * Returns the comparison's frozen copy, or null if its marker entry is not applied yet or the
+   * copy was released.
+   */
+  synchronized @Nullable FrozenTable find(UUID request) {
+    PendingComparison known = comparisons.get(request);
+    if (known == null) {
+      return null;
+    }
+    known.usedNanos = System.nanoTime();
+    return known.frozen;
+  }
+
+  synchronized void drop(UUID request) {
+    comparisons.remove(request);
+  }
+
+  /** Releases the copies that have been unused for a minute. Call periodically. */
+  synchronized void dropExpired() {
+    long now = System.nanoTime();
+    comparisons.values().removeIf(each -> now - each.usedNanos > IDLE_TIMEOUT.toNanos());
+  }
+
+  /**
+   * Copies the state when a registered marker entry is applied. Runs on the apply thread, so the
+   * copy matches that log index exactly.
+   */
+  @Override
+  public synchronized void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (comparisons.isEmpty() || !(entry instanceof Entry.Mark mark)) {
+      return;
+    }
+    PendingComparison known = comparisons.get(mark.request());
+    if (known != null && known.frozen == null) {
+      known.frozen = new FrozenTable(table.copy(), describeMetadata());
+    }
+  }
+
+  private String describeMetadata() {
+    return "epoch "
+        + table.epoch()
+        + ", ingester "
+        + table.ingester()
+        + ", batch "
+        + table.sequence()
+        + ", started "
+        + table.startedFeeds()
+        + ", stopped "
+        + table.stoppedFeeds();
+  }
+}

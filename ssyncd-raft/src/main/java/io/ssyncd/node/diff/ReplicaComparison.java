@@ -1,0 +1,239 @@
+package io.ssyncd.node.diff;
+
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.RecordCodec;
+import io.ssyncd.session.Interner;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.ScopeBuckets;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs one comparison of two members' replicated state, on the member that received the operator's
+ * command. Blocking and not thread-safe.
+ */
+final class ReplicaComparison {
+  /** How long to wait for a member to apply the log entry at which the states are compared. */
+  private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final long POLL_MS = 20;
+
+  private final UUID request;
+  private final String first;
+  private final String second;
+  private final int maxRecords;
+  private final RequestSender sender;
+  private final Interner interner = new Interner();
+  private final List<TableDiff.ScopeDiff> scopes = new ArrayList<>();
+  private final List<TableDiff.RecordDiff> records = new ArrayList<>();
+  private boolean truncated;
+
+  /** Sends a request to a member and waits for the response. */
+  interface RequestSender {
+    byte[] send(String member, DiffRequest question)
+        throws LogUnavailableException, InterruptedException;
+  }
+
+  /**
+   * @param maxRecords the maximum number of differing records to list
+   */
+  ReplicaComparison(
+      UUID request, String first, String second, int maxRecords, RequestSender sender) {
+    this.request = request;
+    this.first = first;
+    this.second = second;
+    this.maxRecords = maxRecords;
+    this.sender = sender;
+  }
+
+  /**
+   * Instructs both members to freeze a copy of their state when they apply the marker entry. Call
+   * before proposing that entry.
+   */
+  void prepare() throws LogUnavailableException, InterruptedException {
+    for (String member : List.of(first, second)) {
+      byte[] answer = sender.send(member, new DiffRequest.Prepare(request));
+      if (answer.length != 1 || answer[0] != DiffRequestHandler.OK) {
+        throw new LogUnavailableException(
+            member
+                + " is already running "
+                + FrozenTableRegistry.MAX_COMPARISONS
+                + " comparisons. Retry later.");
+      }
+    }
+  }
+
+  /** One member's record count and digest for each farm, table and map at a log index. */
+  private record Summary(long index, String metadata, SortedMap<Scope, ScopeDigest> scopes) {}
+
+  private record ScopeDigest(long records, long digest) {
+    private static final ScopeDigest NOTHING = new ScopeDigest(0, 0);
+  }
+
+  /** Compares the two frozen copies. Call after the marker entry is committed. */
+  TableDiff compare() throws LogUnavailableException, InterruptedException {
+    try {
+      Summary one = fetchSummary(first);
+      Summary two = fetchSummary(second);
+      SortedSet<Scope> all = new TreeSet<>(one.scopes().keySet());
+      all.addAll(two.scopes().keySet());
+      for (Scope scope : all) {
+        ScopeDigest here = one.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
+        ScopeDigest there = two.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
+        scopes.add(
+            new TableDiff.ScopeDiff(scope, here.records(), there.records(), here.equals(there)));
+        if (!here.equals(there)) {
+          compare(scope, ScopeBuckets.countFor(Math.max(here.records(), there.records())));
+        }
+      }
+      List<String> metadata =
+          one.metadata().equals(two.metadata())
+              ? List.of()
+              : List.of(first + ": " + one.metadata(), second + ": " + two.metadata());
+      return new TableDiff(first, second, one.index(), scopes, records, truncated, metadata);
+    } catch (IOException | MalformedEntryException | IllegalArgumentException e) {
+      throw new LogUnavailableException(
+          "A member's response to the comparison request cannot be decoded: " + e, e);
+    }
+  }
+
+  /** Lets both members release their frozen copies before the copies expire. */
+  void release() throws InterruptedException {
+    for (String member : List.of(first, second)) {
+      try {
+        byte[] unused = sender.send(member, new DiffRequest.Done(request));
+      } catch (LogUnavailableException e) {
+        // The member releases its frozen copy automatically after one minute.
+      }
+    }
+  }
+
+  private Summary fetchSummary(String member)
+      throws IOException, LogUnavailableException, InterruptedException {
+    SortedMap<Scope, ScopeDigest> scopes = new TreeMap<>();
+    while (true) {
+      DataInputStream from = sendWithRetry(member, new DiffRequest.Summary(request, scopes.size()));
+      long index = from.readLong();
+      String metadata = from.readUTF();
+      boolean hasMore = from.readBoolean();
+      int count = from.readUnsignedShort();
+      for (int i = 0; i < count; i++) {
+        Scope scope = DiffRequest.readScope(from);
+        scopes.put(scope, new ScopeDigest(from.readInt(), from.readLong()));
+      }
+      if (!hasMore || count == 0) {
+        return new Summary(index, metadata, scopes);
+      }
+    }
+  }
+
+  private void compare(Scope scope, int count)
+      throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
+    long[] here = fetchBucketDigests(first, scope, count);
+    long[] there = fetchBucketDigests(second, scope, count);
+    for (int bucket = 0; bucket < count; bucket++) {
+      if (here[bucket] != there[bucket]) {
+        if (records.size() >= maxRecords) {
+          truncated = true;
+          return;
+        }
+        compare(scope, count, bucket);
+      }
+    }
+  }
+
+  private long[] fetchBucketDigests(String member, Scope scope, int count)
+      throws IOException, LogUnavailableException, InterruptedException {
+    DataInputStream from = sendWithRetry(member, new DiffRequest.Buckets(request, scope, count));
+    if (from.readInt() != count) {
+      throw new IOException(member + " uses a different number of hash buckets for the comparison");
+    }
+    long[] digests = new long[count];
+    for (int i = 0; i < count; i++) {
+      digests[i] = from.readLong();
+    }
+    return digests;
+  }
+
+  private void compare(Scope scope, int count, int bucket)
+      throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
+    Map<SessionKey, SessionRecord> here = fetchRecords(first, scope, count, bucket);
+    Map<SessionKey, SessionRecord> there = fetchRecords(second, scope, count, bucket);
+    for (SessionRecord one : here.values()) {
+      SessionRecord two = there.remove(one.key());
+      if (!one.equals(two)) {
+        add(new TableDiff.RecordDiff(scope, one, two));
+      }
+    }
+    there.values().forEach(two -> add(new TableDiff.RecordDiff(scope, null, two)));
+  }
+
+  private void add(TableDiff.RecordDiff difference) {
+    if (records.size() < maxRecords) {
+      records.add(difference);
+    } else {
+      truncated = true;
+    }
+  }
+
+  private Map<SessionKey, SessionRecord> fetchRecords(
+      String member, Scope scope, int count, int bucket)
+      throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
+    Map<SessionKey, SessionRecord> all = new LinkedHashMap<>();
+    while (true) {
+      DataInputStream from =
+          sendWithRetry(member, new DiffRequest.Records(request, scope, count, bucket, all.size()));
+      boolean hasMore = from.readBoolean();
+      int recordCount = from.readUnsignedShort();
+      for (int i = 0; i < recordCount; i++) {
+        byte[] bytes = new byte[from.readUnsignedShort()];
+        from.readFully(bytes);
+        SessionRecord record = RecordCodec.read(scope, bytes, 0, bytes.length, interner);
+        all.put(record.key(), record);
+      }
+      if (!hasMore || recordCount == 0) {
+        return all;
+      }
+    }
+  }
+
+  /**
+   * Sends a request and returns the response payload, retrying until the member has applied the
+   * marker entry.
+   */
+  private DataInputStream sendWithRetry(String member, DiffRequest question)
+      throws IOException, LogUnavailableException, InterruptedException {
+    long until = System.nanoTime() + CATCH_UP_TIMEOUT.toNanos();
+    while (true) {
+      DataInputStream from =
+          new DataInputStream(new ByteArrayInputStream(sender.send(member, question)));
+      int status = from.readByte();
+      if (status == DiffRequestHandler.OK) {
+        return from;
+      }
+      if (status != DiffRequestHandler.WAIT || System.nanoTime() - until >= 0) {
+        throw new LogUnavailableException(
+            member
+                + (status == DiffRequestHandler.WAIT
+                    ? " did not catch up with the Raft log in time for the comparison."
+                    : " no longer holds the data for this comparison. Run the command again."));
+      }
+      TimeUnit.MILLISECONDS.sleep(POLL_MS);
+    }
+  }
+}

@@ -1,0 +1,92 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Feed;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects sustained client traffic on a follower's Pound, and reports whether its sessions reach
+ * the leader. Dumps, writes and Pound's expiry sweep every 60 s also cause session events, so only
+ * events in {@value #WINDOWS} consecutive windows without a write count. Confined to the node
+ * thread, except for {@link #warning}.
+ */
+public final class FollowerTrafficDetector {
+  private static final Duration WINDOW = Duration.ofSeconds(10);
+  private static final int WINDOWS = 3;
+
+  private final Duration window;
+  private final Map<Feed, TrafficSample> samples = new HashMap<>();
+  private long lastSampleNanos;
+  private volatile @Nullable Warning warning;
+
+  private record TrafficSample(long events, int windows) {}
+
+  public FollowerTrafficDetector() {
+    this(WINDOW);
+  }
+
+  FollowerTrafficDetector(Duration window) {
+    this.window = window;
+    this.lastSampleNanos = System.nanoTime();
+  }
+
+  public @Nullable Warning warning() {
+    return warning;
+  }
+
+  /** Samples the event counters and updates the warning. Call at least once per sampling window. */
+  public void tick(boolean leads, List<LocalFeed> feeds) {
+    if (leads) {
+      samples.clear();
+      warning = null;
+      return;
+    }
+    long now = System.nanoTime();
+    if (now - lastSampleNanos < window.toNanos()) {
+      return;
+    }
+    lastSampleNanos = now;
+    TreeSet<String> merged = new TreeSet<>();
+    TreeSet<String> lost = new TreeSet<>();
+    for (LocalFeed local : feeds) {
+      TrafficSample its = local.feed().kind().isProxy() ? sample(local) : null;
+      if (its != null && its.windows() >= WINDOWS) {
+        (local.standby().isForwarding() ? merged : lost).add(local.feed().name());
+      }
+    }
+    warning =
+        merged.isEmpty() && lost.isEmpty()
+            ? null
+            : WarningCatalogue.FOLLOWER_TRAFFIC.with(
+                "Clients are using this member's Pound, but another member is the leader."
+                    + describeFarms(merged, "are being forwarded to the leader")
+                    + describeFarms(lost, "are not being replicated")
+                    + " Check which host holds the VIP.");
+  }
+
+  private static String describeFarms(TreeSet<String> farms, String fate) {
+    return farms.isEmpty() ? "" : " The sessions of " + String.join(", ", farms) + " " + fate + ".";
+  }
+
+  private TrafficSample sample(LocalFeed local) {
+    // A proxy with standby mode is written while it has traffic, so only client events count.
+    boolean standby = local.standby().isSupported();
+    long events =
+        standby ? local.sourceStatus().clientChangeCount() : local.sourceStatus().eventCount();
+    TrafficSample before = samples.get(local.feed());
+    TrafficSample now = new TrafficSample(events, 0);
+    if (before != null
+        && events > before.events()
+        && (standby || !local.writer().wroteWithin(window))) {
+      now = new TrafficSample(events, before.windows() + 1);
+    }
+    samples.put(local.feed(), now);
+    return now;
+  }
+}

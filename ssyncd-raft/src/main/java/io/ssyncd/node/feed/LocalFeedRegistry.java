@@ -1,0 +1,363 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.Fields;
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
+ * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
+ * its role. Confined to the node thread, except for {@link #all}, {@link #isSecret}, {@link
+ * #describeMissingRecords}, {@link #warning} and the {@link HostRecords} methods.
+ */
+public final class LocalFeedRegistry implements HostRecords {
+  /**
+   * The maximum number of replicated farms and record kinds, because each needs threads and a
+   * connection.
+   */
+  public static final int MAX_FEEDS = 256;
+
+  /** The maximum number of farms or record kinds that a status message lists. */
+  private static final int MAX_NAMED = 3;
+
+  private static final Logger log = LoggerFactory.getLogger(LocalFeedRegistry.class);
+
+  private volatile List<Feed> configured;
+  private final TableView table;
+  private final NodeLoop loop;
+  private final Duration writeTimeout;
+  private final Set<Kind> promotionKinds;
+  private final Map<Kind, EndpointFactory> factories = new EnumMap<>(Kind.class);
+  private final Listener listener;
+  private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
+
+  /** The feeds that are being closed, each with a future that completes when it is closed. */
+  private final SortedMap<Feed, CompletableFuture<Void>> closing = new TreeMap<>();
+
+  private final Map<Feed, FeedCounters> counters = new HashMap<>();
+  private volatile List<LocalFeed> publishedFeeds = List.of();
+
+  /**
+   * A thread-safe index of the active feeds, because listing the replicated state needs one lookup
+   * per record.
+   */
+  private volatile Map<Feed, LocalFeed> byFeed = Map.of();
+
+  private volatile int excessFeedCount;
+  private boolean closed;
+
+  /**
+   * Is notified on the node thread when the replication of a farm or record kind starts or stops.
+   */
+  public interface Listener {
+    /** Called after an attempt to open the feed's local endpoint. */
+    void onOpened(LocalFeed feed);
+
+    /**
+     * Called before the feed's local endpoint is closed. The listener must not use the feed
+     * afterwards.
+     */
+    void onClosing(LocalFeed feed);
+  }
+
+  /**
+   * @param writeTimeout the time after which a write to a sink is interrupted
+   * @param promotionKinds the record kinds that a promotion writes
+   */
+  public LocalFeedRegistry(
+      List<Feed> configured,
+      TableView table,
+      NodeLoop loop,
+      Duration writeTimeout,
+      Collection<Kind> promotionKinds,
+      List<EndpointFactory> factories,
+      Listener listener) {
+    this.configured = configured;
+    this.table = table;
+    this.loop = loop;
+    this.writeTimeout = writeTimeout;
+    this.promotionKinds = Set.copyOf(promotionKinds);
+    this.listener = listener;
+    for (EndpointFactory factory : factories) {
+      this.factories.put(factory.kind(), factory);
+    }
+  }
+
+  /** Returns the farms and record kinds named in the configuration. */
+  public List<Feed> configured() {
+    return configured;
+  }
+
+  /**
+   * Applies a reloaded configuration.
+   *
+   * @param kinds the endpoint factories to use from now on
+   * @param shouldReopen selects the active feeds to close and reopen
+   */
+  public void reconfigure(
+      List<Feed> feeds, Collection<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
+    configured = List.copyOf(feeds);
+    kinds.forEach(factory -> factories.put(factory.kind(), factory));
+    List.copyOf(live.values()).stream()
+        .filter(local -> shouldReopen.test(local.feed()))
+        .forEach(this::close);
+    reconcile();
+  }
+
+  /** Returns all active feeds in sorted order, including those whose endpoint failed to open. */
+  public List<LocalFeed> all() {
+    return publishedFeeds;
+  }
+
+  /** Returns the successfully opened feeds of the given record kinds, in the order of the kinds. */
+  public List<LocalFeed> open(Collection<Kind> kinds) {
+    return kinds.stream()
+        .flatMap(kind -> publishedFeeds.stream().filter(local -> local.feed().kind() == kind))
+        .filter(LocalFeed::isOpen)
+        .toList();
+  }
+
+  /**
+   * Returns whether a record's key may contain a secret. Session keys of farms that this host does
+   * not know count as secret.
+   */
+  public boolean isSecret(SessionKey key) {
+    return queryEndpoint(key, its -> its.isSecret(key), key.kind().isProxy());
+  }
+
+  @Override
+  public Optional<SessionKey> here(SessionKey kept) {
+    return queryEndpoint(kept, its -> its.here(kept), Optional.empty());
+  }
+
+  @Override
+  public Optional<SessionRecord> here(SessionRecord kept) {
+    return queryEndpoint(kept.key(), its -> its.here(kept), Optional.empty());
+  }
+
+  @Override
+  public Optional<SessionKey> kept(SessionKey here) {
+    return queryEndpoint(here, its -> its.kept(here), Optional.empty());
+  }
+
+  @Override
+  public Optional<SessionRecord> kept(SessionRecord here) {
+    return queryEndpoint(here.key(), its -> its.kept(here), Optional.empty());
+  }
+
+  @Override
+  public Fields part(SessionKey kept) {
+    return queryEndpoint(kept, its -> its.part(kept), Fields.NONE);
+  }
+
+  @Override
+  public Fields target(SessionRecord kept) {
+    return queryEndpoint(kept.key(), its -> its.target(kept), Fields.NONE);
+  }
+
+  private <T> T queryEndpoint(SessionKey key, Function<Endpoint, T> question, T fallback) {
+    LocalFeed local = byFeed.get(Feed.of(key));
+    return local == null ? fallback : local.queryEndpoint(question, fallback);
+  }
+
+  /** Returns whether a client has changed a session in one of this host's proxies lately. */
+  public boolean hasClients() {
+    return publishedFeeds.stream()
+        .anyMatch(local -> local.readiness().hasClients(System.nanoTime()));
+  }
+
+  /**
+   * Describes the records that the last writes failed to restore, or returns null if there are
+   * none.
+   */
+  public @Nullable String describeMissingRecords() {
+    List<String> missing =
+        publishedFeeds.stream()
+            .map(local -> local.health().describeMissingRecords())
+            .filter(Objects::nonNull)
+            .limit(MAX_NAMED)
+            .toList();
+    return missing.isEmpty() ? null : String.join("; ", missing);
+  }
+
+  /** Describes the running or failed writes on this host, or returns null if there are none. */
+  public @Nullable String describeUnfinishedWrites() {
+    List<String> all =
+        publishedFeeds.stream()
+            .map(local -> local.sink().describeMissingRecords(table))
+            .filter(Objects::nonNull)
+            .toList();
+    int more = all.size() - MAX_NAMED;
+    String named = all.stream().limit(MAX_NAMED).collect(Collectors.joining("; "));
+    return all.isEmpty() ? null : more > 0 ? named + "; and " + more + " more" : named;
+  }
+
+  /** Opens the endpoints of newly started feeds and closes those of stopped feeds. */
+  public void reconcile() {
+    if (closed) {
+      return;
+    }
+    SortedSet<Feed> wanted = wantedFeeds();
+    for (LocalFeed local : List.copyOf(live.values())) {
+      if (!wanted.contains(local.feed())) {
+        close(local);
+      }
+    }
+    List<LocalFeed> opened = new ArrayList<>();
+    for (Feed feed : wanted) {
+      if (!live.containsKey(feed) && !closing.containsKey(feed)) {
+        LocalFeed local = open(feed);
+        live.put(feed, local);
+        opened.add(local);
+      }
+    }
+    publish(live);
+    opened.forEach(listener::onOpened);
+  }
+
+  private void publish(Map<Feed, LocalFeed> feeds) {
+    publishedFeeds = List.copyOf(feeds.values());
+    byFeed = Map.copyOf(feeds);
+  }
+
+  /** Retries the endpoints that failed to open. */
+  public void retryFailedOpens() {
+    live.values().removeIf(local -> !local.isOpen());
+    reconcile();
+  }
+
+  private SortedSet<Feed> wantedFeeds() {
+    SortedSet<Feed> wanted = new TreeSet<>(configured);
+    wanted.removeAll(table.stoppedFeeds());
+    SortedSet<Feed> started = new TreeSet<>(table.startedFeeds());
+    started.removeAll(wanted);
+    int room = Math.max(0, MAX_FEEDS - wanted.size());
+    excessFeedCount = Math.max(0, started.size() - room);
+    started.stream().limit(room).forEach(wanted::add);
+    return wanted;
+  }
+
+  private LocalFeed open(Feed feed) {
+    Endpoint endpoint = null;
+    String refusal = null;
+    EndpointFactory factory = factories.get(feed.kind());
+    if (factory == null) {
+      refusal = "the record kind " + feed.kind().word() + " is not enabled";
+    } else {
+      try {
+        endpoint = factory.open(feed);
+        endpoint.takenInElsewhere(this::isWrittenAsOtherKind);
+        log.info("Replication of {} is enabled on this member.", feed);
+      } catch (RuntimeException | LinkageError e) {
+        refusal = String.valueOf(e.getMessage());
+        log.warn("Replication of {} cannot be started on this host: {}", feed, refusal, e);
+      }
+    }
+    return new LocalFeed(
+        feed,
+        endpoint,
+        refusal,
+        loop,
+        writeTimeout,
+        counters.computeIfAbsent(feed, unused -> new FeedCounters()));
+  }
+
+  /**
+   * Returns whether a promotion writes the records of a farm, table or map, either directly or
+   * converted to another kind. Thread-safe.
+   */
+  boolean isWrittenOnPromotion(Scope scope) {
+    LocalFeed own = byFeed.get(Feed.of(scope));
+    return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
+        || isWrittenAsOtherKind(scope);
+  }
+
+  /**
+   * Returns whether a promotion writes the records of a table or map after converting them to
+   * another record kind. Thread-safe.
+   */
+  private boolean isWrittenAsOtherKind(Scope scope) {
+    return publishedFeeds.stream()
+        .filter(local -> promotionKinds.contains(local.feed().kind()))
+        .anyMatch(local -> !local.feed().covers(scope) && local.sink().accepts(scope));
+  }
+
+  /**
+   * Closes a feed on its writer thread, because closing can block. The feed is not reopened until
+   * then, because two connections to one Pound interfere with each other.
+   */
+  private void close(LocalFeed local) {
+    live.remove(local.feed());
+    listener.onClosing(local);
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    closing.put(local.feed(), done);
+    local
+        .writer()
+        .close(
+            () -> {
+              done.complete(null);
+              loop.execute(
+                  () -> {
+                    closing.remove(local.feed());
+                    reconcile();
+                  });
+            });
+  }
+
+  /**
+   * Closes all feeds permanently.
+   *
+   * @return a future that completes when all are closed, including those that were already closing
+   */
+  public CompletableFuture<Void> closeAll() {
+    closed = true;
+    List.copyOf(live.values()).forEach(this::close);
+    publish(Map.of());
+    return CompletableFuture.allOf(closing.values().toArray(CompletableFuture[]::new));
+  }
+
+  /** Returns a warning if more feeds are started than {@link #MAX_FEEDS} allows, or null. */
+  public @Nullable Warning warning() {
+    int over = excessFeedCount;
+    return over == 0
+        ? null
+        : WarningCatalogue.TOO_MANY_FEEDS.with(
+            "This member can replicate at most "
+                + MAX_FEEDS
+                + " farms and record kinds. "
+                + over
+                + " more exceed that limit and are not replicated.");
+  }
+}

@@ -1,0 +1,184 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes records that standbys forwarded to one of the leader's sinks, whether or not its source is
+ * ingesting. One write runs at a time, followed by a pause of the same length. Lives for one term,
+ * on the node thread.
+ */
+final class MergedRecordWriter {
+  private static final Logger log = LoggerFactory.getLogger(MergedRecordWriter.class);
+
+  private static final Duration THROTTLE_POLL = Duration.ofSeconds(1);
+
+  private final LocalFeed local;
+  private final MergeThrottle throttle;
+  private final LeaderTerm leaderTerm;
+  private final TableView table;
+  private final NodeLoop loop;
+  private final Backoff retry;
+  private final BooleanSupplier initialWriteDone;
+
+  private Set<SessionKey> pending = new HashSet<>();
+  private int recordsInFlight;
+  private boolean busy;
+  private boolean failing;
+  private boolean pollScheduled;
+
+  /**
+   * @param table the replicated state with timestamps in this host's clock
+   * @param initialWriteDone whether the promotion's full write to the sink has finished
+   */
+  MergedRecordWriter(
+      LocalFeed local,
+      LeaderTerm leaderTerm,
+      TableView table,
+      NodeLoop loop,
+      Backoff retry,
+      BooleanSupplier initialWriteDone) {
+    this.local = local;
+    this.throttle = new MergeThrottle(local.sourceStatus().clientChangeCount(), System.nanoTime());
+    this.leaderTerm = leaderTerm;
+    this.table = table;
+    this.loop = loop;
+    this.retry = retry;
+    this.initialWriteDone = initialWriteDone;
+    local.standby().setUnwrittenMergeCounter(this::backlog);
+  }
+
+  /**
+   * Returns the number of records left to write, or 0 while throttled. Otherwise sessions from
+   * health checks would keep a serving leader in the catching-up state.
+   */
+  private long backlog() {
+    return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + recordsInFlight;
+  }
+
+  /** Whether the leader must refuse further merges until the sink has caught up. */
+  boolean isFull() {
+    return pending.size() >= FeedIntake.MAX_KEYS;
+  }
+
+  /** Queues the records that belong in this sink, and starts a write if possible. */
+  void add(List<SessionRecord> merged) {
+    for (SessionRecord record : merged) {
+      if (local.sink().accepts(record.key().scope())) {
+        pending.add(record.key());
+      }
+    }
+    flush();
+  }
+
+  /** Starts a write if records are pending and the sink is free. */
+  void flush() {
+    if (busy || pending.isEmpty() || !initialWriteDone.getAsBoolean()) {
+      return;
+    }
+    if (isThrottled()) {
+      if (!pollScheduled) {
+        pollScheduled = true;
+        NodeLoop.Timer unused = loop.schedule(THROTTLE_POLL, this::poll);
+      }
+      return;
+    }
+    busy = true;
+    Set<SessionKey> keys = pending;
+    recordsInFlight = keys.size();
+    pending = new HashSet<>();
+    var unused =
+        local
+            .writer()
+            .submit(end -> write(end.sink(), keys))
+            .whenComplete((took, error) -> loop.execute(() -> onWriteEnded(keys, took, error)));
+  }
+
+  /**
+   * Returns whether writes to a busy proxy must wait. Delayed records are already committed and
+   * stay queued. A full queue is never throttled.
+   */
+  private boolean isThrottled() {
+    return local.feed().kind().isProxy()
+        && !local.standby().isVipKnown()
+        && !isFull()
+        && !throttle.allowsWrite(local.sourceStatus().clientChangeCount(), System.nanoTime());
+  }
+
+  private void poll() {
+    pollScheduled = false;
+    flush();
+  }
+
+  /** Writes the records with the given keys and returns how long the write took. */
+  private Duration write(SessionSink sink, Set<SessionKey> keys)
+      throws IOException, InterruptedException {
+    long began = System.nanoTime();
+    try {
+      sink.writeMerged(writeOrderFor(keys), currentRecords(keys));
+    } catch (FencedException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    return Duration.ofNanos(System.nanoTime() - began);
+  }
+
+  private WriteOrder writeOrderFor(Set<SessionKey> keys) {
+    Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
+    return WriteOrder.ofServing(table, scopes, leaderTerm);
+  }
+
+  /**
+   * Looks up the records just before the write, so that a record that was deleted meanwhile is left
+   * out.
+   */
+  private List<SessionRecord> currentRecords(Set<SessionKey> keys) {
+    return keys.stream().map(table::get).filter(Objects::nonNull).toList();
+  }
+
+  private void onWriteEnded(
+      Set<SessionKey> keys, @Nullable Duration took, @Nullable Throwable error) {
+    recordsInFlight = 0;
+    if (took == null) {
+      pending.addAll(keys);
+    } else {
+      retry.reset();
+    }
+    if (error != null && !failing && !leaderTerm.isOver()) {
+      log.warn(
+          "{}: {} sessions received from a standby could not be written to Pound. The write will be"
+              + " retried. Cause: {}",
+          local.feed(),
+          keys.size(),
+          FailureCause.messageOf(FailureCause.unwrap(error)));
+    }
+    failing = error != null;
+    NodeLoop.Timer unused =
+        loop.schedule(
+            took == null ? retry.next() : took,
+            () -> {
+              busy = false;
+              flush();
+            });
+  }
+}

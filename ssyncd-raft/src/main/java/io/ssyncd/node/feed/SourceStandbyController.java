@@ -1,0 +1,182 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.session.SessionRecord;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when a source runs in standby mode, in which it forwards records that local clients
+ * create to the leader. A proxy sends events, so it is in standby mode whenever it is not
+ * ingesting. Other sources poll, so they are in standby mode only while this host holds the VIP,
+ * and briefly after it held the VIP or ingested.
+ *
+ * <p>Only the node thread changes the mode.
+ */
+public final class SourceStandbyController {
+  /**
+   * A starting source also reports records used this long ago, because the VIP is polled only twice
+   * a second.
+   */
+  private static final Duration LOOK_BACK = Duration.ofMillis(1500);
+
+  /**
+   * How long a source keeps polling after the VIP has left. This covers a handover and one more
+   * listing of a large kernel table.
+   */
+  private static final Duration LINGER = Duration.ofSeconds(15);
+
+  /** Queues locally created records until they are forwarded to the leader. Thread-safe. */
+  public interface ForwardingQueue extends StandbyIntake {
+    /** Queues a record that this member ingested as the leader but may not have committed. */
+    void requeue(SessionRecord record);
+
+    /**
+     * Returns false if the latest records were discarded because this host lacks the VIP, or were
+     * refused by the leader.
+     */
+    boolean isForwarding();
+
+    /** Returns the number of records that the leader has not acknowledged. */
+    int unacknowledgedCount();
+
+    List<Figure> metrics();
+  }
+
+  private enum Mode {
+    STOPPED,
+    STANDBY,
+    INGESTING
+  }
+
+  private final LocalFeed local;
+  private volatile @Nullable ForwardingQueue queue;
+  private Mode mode = Mode.STOPPED;
+  private LongSupplier unwrittenMerges = () -> 0;
+  private long lastDrainedNanos = System.nanoTime();
+  private boolean vipKnown;
+
+  /**
+   * The time since which the source has run continuously in any mode, in the clock that its records
+   * use.
+   */
+  private long sinceMs;
+
+  private long neededUntilNanos = System.nanoTime();
+
+  SourceStandbyController(LocalFeed local) {
+    this.local = local;
+  }
+
+  /**
+   * Sets the forwarding queue, which enables standby mode. Sources without a queue are only started
+   * and stopped, as in version 1.0.0.
+   */
+  public void attach(ForwardingQueue to) {
+    queue = to;
+  }
+
+  /** Starts or stops standby mode; to be called several times a second. */
+  public void tick(VipWatch vip) {
+    vipKnown = vip.isKnown();
+    ForwardingQueue to = queue;
+    if (to == null || mode == Mode.INGESTING) {
+      return;
+    }
+    long now = System.nanoTime();
+    if (vip.holdsVip() || vip.becameMasterWithin(LOOK_BACK) || local.feed().kind().isProxy()) {
+      neededUntilNanos = now + LINGER.toNanos();
+    }
+    boolean needed = now - neededUntilNanos < 0;
+    if (needed && mode == Mode.STOPPED) {
+      start(to);
+    } else if (!needed && mode == Mode.STANDBY) {
+      mode = Mode.STOPPED;
+      local.invokeEndpoint(end -> end.source().stop());
+    }
+  }
+
+  /** Sets the count of merged records that the leader of this term has yet to write. */
+  void setUnwrittenMergeCounter(LongSupplier count) {
+    unwrittenMerges = count;
+  }
+
+  /**
+   * Returns the number of records waiting to be forwarded or, on the leader, to be written. Returns
+   * 0 unless that backlog has existed for longer than {@link Readiness#MAX_DELAY}.
+   */
+  public long countOverdueRecords(long nowNanos) {
+    ForwardingQueue to = queue;
+    long records = unwrittenMerges.getAsLong() + (to == null ? 0 : to.unacknowledgedCount());
+    if (records == 0) {
+      lastDrainedNanos = nowNanos;
+    }
+    return nowNanos - lastDrainedNanos > Readiness.MAX_DELAY.toNanos() ? records : 0;
+  }
+
+  /** Whether the VIP's location was known at the last tick. For the node's thread only. */
+  boolean isVipKnown() {
+    return vipKnown;
+  }
+
+  void onIngestStarted() {
+    enter(Mode.INGESTING);
+  }
+
+  /** Switches the source to standby mode if it supports that, and otherwise stops it. */
+  void onIngestStopped() {
+    ForwardingQueue to = queue;
+    if (to == null) {
+      mode = Mode.STOPPED;
+      local.invokeEndpoint(end -> end.source().stop());
+    } else {
+      neededUntilNanos = System.nanoTime() + LINGER.toNanos();
+      start(to);
+    }
+  }
+
+  private void start(ForwardingQueue to) {
+    enter(Mode.STANDBY);
+    local.invokeEndpoint(end -> end.source().startStandby(to, sinceMs));
+  }
+
+  private void enter(Mode next) {
+    if (mode == Mode.STOPPED) {
+      HostClock clock = HostClock.system();
+      long nowMs = local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
+      sinceMs = nowMs - LOOK_BACK.toMillis();
+    }
+    mode = next;
+  }
+
+  /**
+   * Returns whether the source can forward local records to the leader while this member is not
+   * ingesting.
+   */
+  boolean isSupported() {
+    return queue != null;
+  }
+
+  void requeue(SessionRecord record) {
+    ForwardingQueue to = queue;
+    if (to != null) {
+      to.requeue(record);
+    }
+  }
+
+  boolean isForwarding() {
+    ForwardingQueue to = queue;
+    return to != null && to.isForwarding();
+  }
+
+  List<Figure> metrics() {
+    ForwardingQueue to = queue;
+    return to == null ? List.of() : to.metrics();
+  }
+}

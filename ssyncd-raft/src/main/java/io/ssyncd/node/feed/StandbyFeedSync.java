@@ -1,0 +1,215 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.FollowedSinks;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The standby sync state of one farm or record kind: what has changed since the last write, and
+ * when the next write is due. The apply thread records changes, any thread may read the status, and
+ * the node thread does the rest.
+ */
+final class StandbyFeedSync {
+  /** If more tables or maps than this have changed, the next write covers all of them. */
+  private static final int MAX_DIRTY_SCOPES = 256;
+
+  /** How often all kernel tables are compared, to detect changes made by other programs. */
+  private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(1);
+
+  private final LocalFeed local;
+  private final Backoff retry;
+
+  private final Set<Scope> dirtyScopes = new TreeSet<>();
+  private boolean fullSyncNeeded = true;
+
+  /**
+   * The number of log entries that changed these records. Starts at 1, so that the sink counts as
+   * outdated until the first write.
+   */
+  private long changeCount = 1;
+
+  private long writtenChangeCount;
+
+  /**
+   * The time since which a complete refill of the sink has been pending; null once it has finished.
+   */
+  private @Nullable Long initialSyncSinceNanos = System.nanoTime();
+
+  /**
+   * Whether a growing backlog may start the next write before the configured interval has passed.
+   */
+  private boolean mayWriteEarly;
+
+  private long changeCountAtWriteStart;
+
+  private long dueNanos = System.nanoTime();
+  private long lastFullSyncNanos = System.nanoTime();
+  private long writes;
+  private long records;
+  private volatile @Nullable String pauseReason;
+  private volatile @Nullable CancellableTask<?> write;
+
+  /** The last observed count of client events, and the time at which that count last changed. */
+  private long traffic;
+
+  private @Nullable Long trafficNanos;
+
+  /**
+   * Creates the state for a sink that needs a full sync.
+   *
+   * @param retry the backoff after failed writes
+   */
+  StandbyFeedSync(LocalFeed local, Backoff retry) {
+    this.local = local;
+    this.retry = retry;
+  }
+
+  Feed feed() {
+    return local.feed();
+  }
+
+  LocalFeed local() {
+    return local;
+  }
+
+  /**
+   * Records that a log entry changed the given farms, tables or maps. An empty set means all of
+   * them.
+   */
+  synchronized void onChanged(Set<Scope> scopes) {
+    changeCount++;
+    fullSyncNeeded |= scopes.isEmpty();
+    markDirty(scopes);
+  }
+
+  /**
+   * Records that the given farms, tables or maps lost their local contents and must be rewritten.
+   */
+  synchronized void onEmptied(Set<Scope> scopes, long nowNanos) {
+    if (!scopes.isEmpty()) {
+      changeCount +=
+          changeCount == writtenChangeCount
+              ? 1
+              : 0; // The emptied sink now has a non-zero lag and needs a complete refill.
+      initialSyncSinceNanos =
+          initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
+      markDirty(scopes);
+    }
+  }
+
+  private void markDirty(Set<Scope> scopes) {
+    dirtyScopes.addAll(scopes);
+    fullSyncNeeded |= dirtyScopes.size() > MAX_DIRTY_SCOPES;
+    if (fullSyncNeeded) {
+      dirtyScopes.clear();
+    }
+  }
+
+  /** Returns the number of log entries whose changes have not been written to the sink. */
+  synchronized long lag() {
+    return changeCount - writtenChangeCount;
+  }
+
+  /** Returns whether changes are pending and the next write may start now. */
+  synchronized boolean isDue(long nowNanos) {
+    // Skip the periodic full comparison for Pound, because each one needs an expensive session
+    // dump.
+    fullSyncNeeded |=
+        nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
+    boolean due = nowNanos - dueNanos >= 0 || (mayWriteEarly && local.backlog().isGrowingLarge());
+    return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
+  }
+
+  /** Starts a write of the pending changes and resets the set of pending changes. */
+  CancellableTask<List<ScopeReport>> write(
+      TableView table, WriteOrder.Fence fence, boolean serving) {
+    Set<Scope> scopes;
+    synchronized (this) {
+      scopes = fullSyncNeeded ? Set.of() : Set.copyOf(dirtyScopes);
+      changeCountAtWriteStart = changeCount;
+      dirtyScopes.clear();
+      fullSyncNeeded = false;
+    }
+    lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
+    WriteOrder order =
+        serving
+            ? WriteOrder.ofServing(table, scopes, fence)
+            : WriteOrder.ofStandbySync(table, scopes, fence);
+    CancellableTask<List<ScopeReport>> now =
+        local.writer().write(order, FeedWriter.Purpose.STANDBY_SYNC);
+    write = now;
+    return now;
+  }
+
+  /** Cancels the running write, if any. Thread-safe. */
+  void stop() {
+    CancellableTask<?> now = write;
+    if (now != null) {
+      now.stop();
+    }
+  }
+
+  /**
+   * Records the end of a write and schedules the next one.
+   *
+   * @param reports null if the write failed or was cancelled, which forces a full sync
+   * @param pause the delay before the next write after a success
+   */
+  synchronized void onWriteEnded(@Nullable List<ScopeReport> reports, Duration pause) {
+    write = null;
+    if (reports == null) {
+      fullSyncNeeded = true;
+    } else {
+      // Keep reporting a lag while the sink is missing records that it refused.
+      writtenChangeCount =
+          local.health().describeMissingRecords() == null
+              ? changeCountAtWriteStart
+              : writtenChangeCount;
+      initialSyncSinceNanos = null;
+      writes++;
+      records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
+      retry.reset();
+    }
+    mayWriteEarly = reports != null && pause.compareTo(Readiness.MAX_DELAY) <= 0;
+    dueNanos = System.nanoTime() + (reports == null ? retry.next() : pause).toNanos();
+  }
+
+  /** Updates the count of client events and returns whether it changed within the given window. */
+  boolean hasRecentTraffic(long seen, long nowNanos, Duration window) {
+    if (trafficNanos == null || seen != traffic) {
+      // Ignore client events from before this member became a follower.
+      boolean first = trafficNanos == null;
+      trafficNanos = first ? nowNanos - window.toNanos() : nowNanos;
+      traffic = seen;
+    }
+    return nowNanos - trafficNanos < window.toNanos();
+  }
+
+  /**
+   * Returns whether a complete refill of the sink has been pending for longer than the given time.
+   */
+  synchronized boolean isInitialSyncOverdue(long nowNanos, Duration threshold) {
+    return initialSyncSinceNanos != null && nowNanos - initialSyncSinceNanos > threshold.toNanos();
+  }
+
+  /** Sets the reason why standby sync is paused, or null if it is running. */
+  void setPauseReason(@Nullable String why) {
+    pauseReason = why;
+  }
+
+  /** Returns the standby sync status for display. Thread-safe. */
+  synchronized FollowedSinks.Sink status() {
+    return new FollowedSinks.Sink(local.feed(), lag(), writes, records, pauseReason);
+  }
+}

@@ -1,0 +1,360 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.FollowedSinks;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.table.TableListener;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs standby sync: writes replicated changes to a follower's Pound and kernel, so that a
+ * promotion has little left to write. Each write is incremental and verified. Writes are limited by
+ * the configured interval and CPU budget, and are cancelled as soon as this member is elected.
+ *
+ * <p>A proxy may drop client events during a write. A source that supports standby mode recovers
+ * them, so its proxy gets {@linkplain WriteOrder#ofServing serving} orders while it has traffic.
+ * Other proxies are not written while they have traffic.
+ *
+ * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status queries and
+ * the {@link TableListener} methods, which must receive every log entry.
+ */
+public final class StandbySyncScheduler implements TableListener {
+  /**
+   * A proxy counts as serving clients for this long after its last client event, or after this
+   * member stepped down.
+   */
+  private static final Duration SERVING_GRACE_PERIOD = Duration.ofSeconds(5);
+
+  /** A warning is raised if the initial standby sync takes longer than this. */
+  private static final Duration INITIAL_SYNC_WARNING_DELAY = Duration.ofSeconds(10);
+
+  private static final Duration RETRY = Duration.ofSeconds(2);
+
+  /**
+   * The maximum retry delay is short, because the member is not ready for a failover until a write
+   * succeeds.
+   */
+  private static final Duration RETRY_MAX = Duration.ofSeconds(5);
+
+  private volatile NodeConfig.Materialise config;
+  private final String self;
+  private final TableView table;
+  private final LocalFeedRegistry feeds;
+  private final NodeLoop loop;
+  private final BooleanSupplier caughtUp;
+  private final Supplier<VipWatch> vip;
+  private volatile CpuBudget budget;
+  private final SortedMap<Feed, StandbyFeedSync> feedSyncs = new ConcurrentSkipListMap<>();
+  private volatile boolean following;
+  private @Nullable Long lastLeaderNanos;
+
+  /**
+   * @param table the replicated state with timestamps in this host's clock
+   * @param caughtUp whether this member has applied the committed log once since its start
+   * @param vip supplies the VIP's location, if known
+   */
+  public StandbySyncScheduler(
+      NodeConfig config,
+      TableView table,
+      LocalFeedRegistry feeds,
+      NodeLoop loop,
+      BooleanSupplier caughtUp,
+      Supplier<VipWatch> vip) {
+    this.config = config.materialise();
+    this.self = config.name();
+    this.table = table;
+    this.feeds = feeds;
+    this.loop = loop;
+    this.caughtUp = caughtUp;
+    this.vip = vip;
+    this.budget = new CpuBudget(this.config.cpuPercent());
+  }
+
+  /**
+   * Cancels all standby sync writes if this member is no longer a follower, because a promotion's
+   * writes would queue behind them. Thread-safe.
+   */
+  public void stopUnlessFollower(Role role) {
+    if (role != Role.FOLLOWER) {
+      following = false;
+      feedSyncs.values().forEach(StandbyFeedSync::stop);
+    }
+  }
+
+  /** Applies reloaded standby sync settings. */
+  public void reconfigure(NodeConfig.Materialise next) {
+    if (next.cpuPercent() != config.cpuPercent()) {
+      budget = new CpuBudget(next.cpuPercent());
+    }
+    config = next;
+    if (next.isNone()) {
+      feedSyncs.values().forEach(StandbyFeedSync::stop);
+      feedSyncs.clear();
+    }
+  }
+
+  /** Starts the writes that are due. Call several times a second. */
+  public void tick(LogStatus status, NodeState state) {
+    if (config.isNone()) {
+      return;
+    }
+    String leader = status.leader();
+    following =
+        state == NodeState.FOLLOWER
+            && status.role() == Role.FOLLOWER
+            && status.quorum()
+            && leader != null
+            && !leader.equals(self)
+            && caughtUp.getAsBoolean();
+    long now = System.nanoTime();
+    if (state != NodeState.FOLLOWER) {
+      lastLeaderNanos = now;
+    }
+    if (!following) {
+      if (state != NodeState.FOLLOWER) {
+        feedSyncs.clear();
+      }
+      return;
+    }
+    reconcile();
+    for (StandbyFeedSync feed : feedSyncs.values()) {
+      LocalFeed local = feed.local();
+      String serving = servingReason(feed, now);
+      String why = local.standby().isSupported() ? null : serving;
+      feed.setPauseReason(why);
+      if (why != null) {
+        local
+            .health()
+            .resetIfInState(
+                SinkState
+                    .FAILED); // While writes are paused, the warning not-kept-current replaces the
+        // failure state. Emptied
+        // sinks are still tracked.
+      }
+      feed.onEmptied(local.sink().pollEmptiedScopes(), now);
+      if (why == null && feed.isDue(now) && budget.isAvailable(now)) {
+        write(feed, serving != null);
+      }
+    }
+  }
+
+  /** Updates the set of synchronised feeds. A newly added feed starts with a full sync. */
+  private void reconcile() {
+    List<LocalFeed> open =
+        feeds.all().stream().filter(local -> local.isOpen() && config.keeps(local.feed())).toList();
+    feedSyncs.values().removeIf(each -> !open.contains(each.local()));
+    for (LocalFeed local : open) {
+      feedSyncs.computeIfAbsent(
+          local.feed(), unused -> new StandbyFeedSync(local, new Backoff(RETRY, RETRY_MAX)));
+    }
+  }
+
+  /**
+   * Returns why clients may be using the feed's proxy, or null if the proxy is idle or the feed is
+   * a kernel table.
+   */
+  private @Nullable String servingReason(StandbyFeedSync feed, long nowNanos) {
+    if (!feed.feed().kind().isProxy()) {
+      return null;
+    }
+    boolean busy =
+        feed.hasRecentTraffic(
+            feed.local().sourceStatus().clientChangeCount(), nowNanos, SERVING_GRACE_PERIOD);
+    VipWatch where = vip.get();
+    if (where.holdsVip()) {
+      return "this host holds the VIP";
+    }
+    if (busy) {
+      return "Pound is receiving client traffic";
+    }
+    // A recent leader may still have clients, unless the VIP is known to be on another host.
+    boolean led =
+        lastLeaderNanos != null && nowNanos - lastLeaderNanos < SERVING_GRACE_PERIOD.toNanos();
+    return led && where.mayBeHere()
+        ? "this member was the leader a moment ago and may still receive client traffic"
+        : null;
+  }
+
+  private void write(StandbyFeedSync feed, boolean serving) {
+    CancellableTask<List<ScopeReport>> write =
+        feed.write(table, new StandbySyncFence(feed, serving), serving);
+    if (!following) {
+      write.stop(); // Another thread changed the role before the write was registered, so the write
+      // had to be
+      // cancelled above.
+    }
+    var unused =
+        write
+            .result()
+            .whenComplete(
+                (reports, error) ->
+                    loop.execute(
+                        () -> {
+                          budget.recordUsage(write.cpuNanos(), System.nanoTime());
+                          feed.onWriteEnded(reports, config.pause(feed.feed().kind()));
+                        }));
+  }
+
+  /**
+   * Aborts a standby sync write when this member stops following, or when clients use a proxy that
+   * was assumed idle.
+   */
+  private final class StandbySyncFence implements WriteOrder.Fence {
+    private final StandbyFeedSync feed;
+    private final long trafficAtStart;
+
+    private final boolean serving;
+
+    StandbySyncFence(StandbyFeedSync feed, boolean serving) {
+      this.serving = serving;
+      this.feed = feed;
+      this.trafficAtStart = feed.local().sourceStatus().clientChangeCount();
+    }
+
+    @Override
+    public boolean holds() {
+      return following && (serving || !hasTraffic());
+    }
+
+    @Override
+    public String why() {
+      return following
+          ? "Pound is receiving client traffic"
+          : "this member no longer follows a leader";
+    }
+
+    private boolean hasTraffic() {
+      return feed.feed().kind().isProxy()
+          && feed.local().sourceStatus().clientChangeCount() != trafficAtStart;
+    }
+  }
+
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (outcome != Outcome.APPLIED) {
+      return;
+    }
+    List<Mutation> mutations =
+        entry instanceof Entry.Batch batch
+            ? batch.mutations()
+            : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
+    if (!mutations.isEmpty()) {
+      // Track changes in every role, because the write after an election relies on them.
+      feeds.all().forEach(local -> local.sink().recordsChanged(mutations));
+    }
+    if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
+      Set<Scope> touched = changedScopes(mutations);
+      feedSyncs
+          .values()
+          .forEach(
+              each -> {
+                Set<Scope> its =
+                    touched.stream()
+                        .filter(each.local().sink()::accepts)
+                        .collect(Collectors.toSet());
+                if (!its.isEmpty()) {
+                  each.onChanged(its);
+                }
+              });
+    } else if (entry instanceof Entry.Command command
+        && command.operation() instanceof Entry.Operation.Clear) {
+      requestFullSync();
+    } else if (entry instanceof Entry.Restore restore
+        && restore.step() instanceof Entry.RestoreStep.End) {
+      restored(index);
+    }
+  }
+
+  @Override
+  public void restored(long index) {
+    feeds.all().forEach(local -> local.backlog().onTableReplaced());
+    requestFullSync();
+  }
+
+  private void requestFullSync() {
+    feeds.all().forEach(local -> local.sink().recordsChanged(List.of()));
+    feedSyncs.values().forEach(each -> each.onChanged(Set.of()));
+  }
+
+  /**
+   * Returns the farms, tables and maps that the mutations change. Avoids allocating a {@link Scope}
+   * per mutation, because most batches affect only one.
+   */
+  private static Set<Scope> changedScopes(List<Mutation> mutations) {
+    Set<Scope> touched = new HashSet<>();
+    String name = "";
+    Kind kind = null;
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.ClearScope clear) {
+        touched.add(clear.scope());
+        continue;
+      }
+      SessionKey key =
+          mutation instanceof Mutation.Put put
+              ? put.session().key()
+              : ((Mutation.Delete) mutation).key();
+      if (key.kind() != kind || !key.scopeName().equals(name)) {
+        name = key.scopeName();
+        kind = key.kind();
+        touched.add(new Scope(kind, name));
+      }
+    }
+    return touched;
+  }
+
+  /** Returns the standby sync status, including its CPU usage. Thread-safe. */
+  public FollowedSinks status() {
+    return new FollowedSinks(
+        budget.recentUsage(System.nanoTime()),
+        budget.limit(),
+        feedSyncs.values().stream().map(StandbyFeedSync::status).toList());
+  }
+
+  private static Optional<String> lagReason(StandbyFeedSync feed, long nowNanos) {
+    String paused = feed.status().paused();
+    return paused == null && feed.isInitialSyncOverdue(nowNanos, INITIAL_SYNC_WARNING_DELAY)
+        ? Optional.of("the initial sync is still in progress")
+        : Optional.ofNullable(paused);
+  }
+
+  /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
+  public @Nullable Warning warning() {
+    long now = System.nanoTime();
+    String paused =
+        feedSyncs.values().stream()
+            .flatMap(each -> lagReason(each, now).map(why -> each.feed() + ": " + why).stream())
+            .collect(Collectors.joining("; "));
+    return paused.isEmpty()
+        ? null
+        : WarningCatalogue.NOT_KEPT_CURRENT.with(
+            "The standby sync on this member is paused or incomplete (" + paused + ").");
+  }
+}

@@ -1,0 +1,131 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds replicated records that this member would not restore after a failover, because their
+ * replication is stopped, their farm is not configured here, or {@code promotion.write} excludes
+ * their kind. Thread-safe.
+ */
+public final class UnrestorableRecordsCheck {
+  /** The maximum number of farms or record kinds that the message lists. */
+  private static final int MAX_NAMED = 3;
+
+  private final TableView table;
+  private final LocalFeedRegistry feeds;
+  private final boolean witness;
+  private final List<Kind> promotionKinds;
+
+  public UnrestorableRecordsCheck(NodeConfig config, TableView table, LocalFeedRegistry feeds) {
+    this.witness = config.witness();
+    this.promotionKinds = config.promotion().write();
+    this.table = table;
+    this.feeds = feeds;
+  }
+
+  /**
+   * Describes how many records a failover would not restore, and why. Returns null if there are
+   * none or this member is a witness.
+   */
+  public @Nullable String describe() {
+    SortedMap<Feed, Integer> left = witness ? new TreeMap<>() : countByFeed();
+    if (left.isEmpty()) {
+      return null;
+    }
+    String named =
+        left.entrySet().stream()
+            .limit(MAX_NAMED)
+            .map(this::describe)
+            .collect(Collectors.joining("; "));
+    int more = left.size() - MAX_NAMED;
+    return more > 0 ? named + "; and the records of " + more + " more farms" : named;
+  }
+
+  private SortedMap<Feed, Integer> countByFeed() {
+    SortedMap<Feed, Integer> left = new TreeMap<>();
+    table
+        .counts()
+        .forEach(
+            (scope, count) -> {
+              if (!feeds.isWrittenOnPromotion(scope)) {
+                left.merge(Feed.of(scope), count, Integer::sum);
+              }
+            });
+    return left;
+  }
+
+  /**
+   * Returns the readiness of the feeds whose records this member would not write, by subject. A
+   * kind that another member replicates and this one has not enabled is a mistake. A stopped feed
+   * and a farm that exists only on other hosts are deliberate.
+   *
+   * @param enabledElsewhere whether another member replicates a subject
+   */
+  public Map<String, Readiness> readiness(Predicate<String> enabledElsewhere) {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    countByFeed()
+        .forEach(
+            (feed, count) -> {
+              String subject = WarningSubjects.of(feed);
+              boolean stopped = table.stoppedFeeds().contains(feed);
+              boolean notEnabled =
+                  !stopped
+                      && feeds.configured().stream().noneMatch(own -> own.kind() == feed.kind());
+              String reason =
+                  stopped
+                      ? "an operator has stopped its replication"
+                      : notEnabled
+                          ? feed.kind().word() + " is not enabled on this member"
+                          : "the farm is not configured on this host";
+              boolean mistake = notEnabled && enabledElsewhere.test(subject);
+              subjects.put(
+                  subject,
+                  new Readiness(
+                      Readiness.Impact.STATE_LOST, reason, count, Duration.ZERO, !mistake));
+            });
+    return subjects;
+  }
+
+  private String describe(Map.Entry<Feed, Integer> left) {
+    int count = left.getValue();
+    Feed feed = left.getKey();
+    String name = feed.kind().isProxy() ? feed.toString() : feed.kind().word();
+    return count + (count == 1 ? " record of " : " records of ") + name + ", " + reasonFor(feed);
+  }
+
+  private String reasonFor(Feed feed) {
+    if (table.stoppedFeeds().contains(feed)) {
+      return "whose replication is stopped";
+    }
+    return promotionKinds.contains(feed.kind())
+        ? "which is not configured on this host"
+        : "which the promotion.write setting excludes";
+  }
+
+  /**
+   * Returns a warning if a failover to this member would not restore some records, or null.
+   * Followers report it too, so that operators learn of it before a failover.
+   */
+  public @Nullable Warning warning() {
+    String text = describe();
+    return text == null
+        ? null
+        : WarningCatalogue.NOT_WRITTEN.with(
+            "After a failover, this member would not restore " + text + ".");
+  }
+}

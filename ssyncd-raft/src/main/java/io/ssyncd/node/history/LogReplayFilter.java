@@ -1,0 +1,87 @@
+package io.ssyncd.node.history;
+
+import io.ssyncd.log.Entry;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Determines from the Raft log alone which entries took effect, using the same rules for duplicate
+ * and stale entries as {@link io.ssyncd.table.SessionTable}. If the log starts in the middle of an
+ * epoch, the first batch is assumed valid until a batch from a later epoch proves it stale.
+ */
+final class LogReplayFilter {
+  private static final int MAX_REQUESTS = 4096;
+
+  private final Set<UUID> requests = new LinkedHashSet<>();
+  private long firstLogIndex;
+  private long epoch;
+  private long sequence;
+  private @Nullable String ingester;
+  private boolean epochAssumed;
+
+  /**
+   * @param firstLogIndex the oldest index that the Raft log still contains
+   */
+  LogReplayFilter(long firstLogIndex) {
+    this.firstLogIndex = firstLogIndex;
+  }
+
+  /** Returns whether a batch took effect, and advances the expected sequence number if so. */
+  boolean accept(Entry.Batch batch) {
+    if (!epochAssumed && epoch == 0) {
+      return assumeEpochOf(batch);
+    }
+    boolean inTurn =
+        batch.epoch() == epoch
+            && batch.ingester().equals(ingester)
+            && batch.sequence() == sequence + 1;
+    if (inTurn) {
+      sequence = batch.sequence();
+    }
+    return inTurn;
+  }
+
+  /**
+   * Returns whether this batch proves that the batches at the start of the log were stale. If so,
+   * discards the epoch assumed from them.
+   */
+  boolean discardAssumedEpochIfStale(Entry.Batch batch) {
+    boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
+    if (refuted) {
+      epoch = 0;
+      epochAssumed = false;
+    }
+    return refuted;
+  }
+
+  private boolean assumeEpochOf(Entry.Batch batch) {
+    epochAssumed = true;
+    epoch = batch.epoch();
+    sequence = batch.sequence();
+    ingester = batch.ingester();
+    return true;
+  }
+
+  /** Records a request ID and returns whether this is its first occurrence. */
+  boolean accept(UUID request) {
+    if (!requests.add(request)) {
+      return false;
+    }
+    if (requests.size() > MAX_REQUESTS) {
+      requests.remove(requests.iterator().next());
+    }
+    return true;
+  }
+
+  /**
+   * Starts a new epoch. Called for an effective OPEN entry and at the end of a snapshot restore.
+   */
+  void startEpoch(long index, @Nullable String by) {
+    epoch = index;
+    sequence = 0;
+    ingester = by;
+    epochAssumed = false;
+  }
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.node.history;
+
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Collects the changes to one record, under any of its keys, during a scan of the Raft log. */
+final class RecordHistoryBuilder {
+  private final Aliases aliases;
+  private final int maxChanges;
+
+  /** The keys under which the replicated state currently holds this record. */
+  private final List<SessionKey> currentKeys = new ArrayList<>();
+
+  /** The keys under which the record exists at the current position of the log scan. */
+  private final Set<SessionKey> liveKeys = new HashSet<>();
+
+  private final Deque<RecordChange> changes = new ArrayDeque<>();
+  private long older;
+  private SessionKey key;
+  private boolean stateKnown;
+  private boolean certain;
+  private @Nullable SessionRecord currentValue;
+  private @Nullable RecordChange origin;
+
+  /**
+   * @param key any one of the record's keys
+   * @param maxChanges the maximum number of changes to keep
+   * @param fromTheBeginning whether the log starts at index 1, so that the record is known to be
+   *     absent initially
+   */
+  RecordHistoryBuilder(SessionKey key, Aliases aliases, int maxChanges, boolean fromTheBeginning) {
+    this.key = key;
+    this.aliases = aliases;
+    this.maxChanges = maxChanges;
+    this.stateKnown = fromTheBeginning;
+  }
+
+  void addCurrentKey(SessionKey aliasKey) {
+    currentKeys.add(aliasKey);
+  }
+
+  /** Records a put or delete of one of the record's keys. */
+  void addChange(SessionKey aliasKey, RecordChange change) {
+    if (change.record() != null) {
+      liveKeys.add(aliasKey);
+      key = aliasKey;
+    } else {
+      liveKeys.remove(aliasKey);
+    }
+    if (change.record() != null || liveKeys.isEmpty()) {
+      addChange(change); // A delete is ignored if the record still exists under another key.
+    }
+  }
+
+  /** Records a clear or a snapshot restore, which affects all of the record's keys. */
+  void addBulkChange(RecordChange change) {
+    liveKeys.clear();
+    SessionRecord after = change.record();
+    if (after != null) {
+      liveKeys.add(after.key());
+      key = after.key();
+    }
+    addChange(change);
+  }
+
+  private void addChange(RecordChange change) {
+    SessionRecord before = currentValue;
+    SessionRecord after = change.record();
+    boolean gone = change.what() != RecordChange.What.PUT && stateKnown && before == null;
+    if (gone && after == null) {
+      return; // Deletions of an absent record were skipped above, so this change takes effect.
+    }
+    currentValue = after;
+    if (after == null) {
+      origin = null;
+    } else if (before == null || !hasSameTarget(before, after)) {
+      origin = change;
+      certain = stateKnown;
+    }
+    stateKnown = true;
+    if (changes.size() == maxChanges) {
+      changes.removeFirst();
+      older++;
+    }
+    changes.addLast(change);
+  }
+
+  /**
+   * Returns the record's value at the current position of the log scan, or null if absent or
+   * unknown.
+   */
+  @Nullable SessionRecord currentValue() {
+    return currentValue;
+  }
+
+  private boolean hasSameTarget(SessionRecord before, SessionRecord after) {
+    return aliases.record(before).sameTarget(aliases.record(after));
+  }
+
+  /**
+   * Returns one history for each key under which the record currently exists, or a single history
+   * if it was deleted.
+   */
+  List<RecordHistory> build() {
+    List<RecordChange> all = new ArrayList<>(changes);
+    boolean sure = origin != null && certain;
+    return (currentKeys.isEmpty() ? List.of(key) : currentKeys)
+        .stream().map(aliasKey -> new RecordHistory(aliasKey, all, older, origin, sure)).toList();
+  }
+}

@@ -1,0 +1,384 @@
+package io.ssyncd.node.ingest;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.session.Kind;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Batches the changes of one leader term and proposes them to the Raft log. At most one batch is in
+ * flight; new changes queue meanwhile. An unconfirmed batch is proposed again unchanged, which is
+ * safe because each sequence number is applied only once (Raft paper, section 8).
+ *
+ * <p>A commit costs every member about as much CPU time as forty records do, so small batches are
+ * paced. After an idle period, a change is proposed immediately.
+ *
+ * <p>State is confined to the ingest thread unless noted otherwise.
+ */
+public final class IngestBatcher {
+  private static final Duration UPGRADE_POLL_INTERVAL = Duration.ofSeconds(1);
+
+  /** The minimum time from the proposal of a small batch to the proposal of the next batch. */
+  private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
+
+  /**
+   * A batch with at least this many changes, or {@link #LARGE_BATCH_BYTES} bytes, is followed by
+   * the next batch without a pause.
+   */
+  private static final int LARGE_BATCH = 512;
+
+  private static final int LARGE_BATCH_BYTES = EntryCodec.MAX_ENTRY_BYTES / 2;
+
+  private static final Logger log = LoggerFactory.getLogger(IngestBatcher.class);
+
+  private final LeaderTerm leaderTerm;
+  private final String member;
+  private final Proposer proposer;
+  private final TableLimits limits;
+  private final UpgradeGate gate;
+  private final NodeLoop thread;
+  private final IngestCounters counters;
+  private final Consumer<String> onFailure;
+  private final Consumer<FeedIntake> onCapacityAvailable;
+  private final Backoff backoff;
+  private final BatchBuilder builder;
+
+  private final List<FeedIntake> intakes = new CopyOnWriteArrayList<>();
+  private final AtomicBoolean batchScheduled = new AtomicBoolean();
+  private volatile @Nullable FeedIntake priorityIntake;
+  private volatile boolean batchInFlight;
+  private volatile boolean ended;
+
+  private @Nullable InFlightBatch currentBatch;
+  private long sequence;
+  private int roundRobinOffset;
+  private boolean pollScheduled;
+  private long nextBatchNanos = System.nanoTime();
+  private boolean pauseScheduled;
+  private final List<DrainRequest> drains = new ArrayList<>();
+
+  private record InFlightBatch(
+      long sequence, byte[] bytes, int mutations, Set<FeedIntake> from, boolean retried) {
+    static InFlightBatch firstAttempt(
+        long sequence, byte[] bytes, int mutations, Set<FeedIntake> from) {
+      return new InFlightBatch(sequence, bytes, mutations, from, /* retried= */ false);
+    }
+
+    InFlightBatch asRetry() {
+      return new InFlightBatch(sequence, bytes, mutations, from, true);
+    }
+  }
+
+  private record DrainRequest(FeedIntake intake, CompletableFuture<Void> done) {}
+
+  /**
+   * Creates the batcher for a leader term whose OPEN entry has been applied.
+   *
+   * @param thread the ingest thread
+   * @param onFailure called once on the ingest thread if this term's batches are rejected
+   * @param onCapacityAvailable called on the ingest thread when a queue that overflowed has space
+   *     again
+   */
+  public IngestBatcher(
+      LeaderTerm leaderTerm,
+      String member,
+      Proposer proposer,
+      TableLimits limits,
+      UpgradeGate gate,
+      NodeLoop thread,
+      NodeTuning tuning,
+      IngestCounters counters,
+      Consumer<String> onFailure,
+      Consumer<FeedIntake> onCapacityAvailable) {
+    this.leaderTerm = leaderTerm;
+    this.member = member;
+    this.proposer = proposer;
+    this.limits = limits;
+    this.gate = gate;
+    this.thread = thread;
+    this.counters = counters;
+    this.onFailure = onFailure;
+    this.onCapacityAvailable = onCapacityAvailable;
+    this.backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMax());
+    int most = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
+    this.builder = new BatchBuilder(most, EntryCodec.MAX_MUTATIONS);
+  }
+
+  /**
+   * Returns whether all members support session keys that identify a service by label. Thread-safe.
+   */
+  public boolean readsLabels() {
+    return gate.isOpen(UpgradeGate.LABELS);
+  }
+
+  /** Returns whether every member's software version supports a record kind. Thread-safe. */
+  boolean isSupportedByAllMembers(Kind kind) {
+    return gate.isOpen(kind);
+  }
+
+  /** Registers a queue whose changes are included in future batches. Thread-safe. */
+  public void add(FeedIntake intake) {
+    intakes.add(intake);
+  }
+
+  /** Registers the one queue whose changes come first in every batch. Thread-safe. */
+  void addFirst(FeedIntake intake) {
+    priorityIntake = intake;
+    add(intake);
+  }
+
+  /** Unregisters and closes a queue, which drops its pending changes. Thread-safe. */
+  public void remove(FeedIntake intake) {
+    intakes.remove(intake);
+    intake.close();
+    thread.execute(this::completeDrainRequests);
+  }
+
+  /** Signals that a queue has new changes. Thread-safe; never blocks. */
+  public void wake() {
+    // No wake-up is needed while a batch is in flight, because its completion starts the next
+    // batch.
+    if (!batchInFlight && !ended && batchScheduled.compareAndSet(false, true)) {
+      thread.execute(this::proposeNextBatch);
+    }
+  }
+
+  /**
+   * Returns a future that completes when the queue has no pending or in-flight changes, or ingest
+   * has ended. Thread-safe.
+   */
+  public CompletableFuture<Void> whenDrained(FeedIntake intake) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    thread.execute(
+        () -> {
+          drains.add(new DrainRequest(intake, done));
+          proposeNextBatch(); // A handover waits for the drain, so the call above skips the pause
+                              // between
+          // batches.
+          completeDrainRequests();
+        });
+    return done;
+  }
+
+  /** Stops proposing batches. A batch in flight may still be committed. Thread-safe. */
+  public void end() {
+    // Close the queues first, because callers waiting for a drain check the closed flag to
+    // distinguish a commit from a shutdown.
+    for (FeedIntake intake : intakes) {
+      intake.close();
+    }
+    ended = true;
+    thread.execute(this::completeDrainRequests);
+  }
+
+  private void proposeNextBatch() {
+    batchScheduled.set(false);
+    if (ended || currentBatch != null) {
+      return;
+    }
+    long now = System.nanoTime();
+    if (nextBatchNanos - now > 0 && drains.isEmpty()) {
+      pauseFor(nextBatchNanos - now);
+      return;
+    }
+    builder.clear();
+    limits.beginBatch();
+    Set<FeedIntake> from = fillBatch();
+    if (builder.mutations() > 0) {
+      byte[] bytes = builder.encode(member, leaderTerm.epoch(), sequence + 1);
+      batchInFlight = true;
+      boolean large = builder.mutations() >= LARGE_BATCH || bytes.length >= LARGE_BATCH_BYTES;
+      nextBatchNanos = large ? now : now + COMMIT_INTERVAL.toNanos();
+      currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
+      propose(currentBatch);
+    } else {
+      completeDrainRequests();
+      notifyCapacityAvailable();
+      schedulePoll();
+    }
+  }
+
+  private void pauseFor(long nanos) {
+    batchScheduled.set(
+        true); // The timer proposes the next batch, so sources need not wake this thread.
+    if (!pauseScheduled) {
+      pauseScheduled = true;
+      NodeLoop.Timer unused =
+          thread.schedule(
+              Duration.ofNanos(nanos),
+              () -> {
+                pauseScheduled = false;
+                proposeNextBatch();
+              });
+    }
+  }
+
+  /**
+   * The remaining changes are blocked until all members are upgraded. No event signals that, so
+   * poll.
+   */
+  private void schedulePoll() {
+    if (!pollScheduled && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
+      pollScheduled = true;
+      NodeLoop.Timer unused =
+          thread.schedule(
+              UPGRADE_POLL_INTERVAL,
+              () -> {
+                pollScheduled = false;
+                wake();
+              });
+    }
+  }
+
+  /**
+   * Fills the batch and returns the queues that contributed. The starting queue rotates, so that a
+   * busy source cannot starve the others.
+   */
+  private Set<FeedIntake> fillBatch() {
+    List<FeedIntake> all = new ArrayList<>(intakes);
+    Set<FeedIntake> from = new HashSet<>();
+    FeedIntake ahead = priorityIntake;
+    if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::isOpen)) {
+      from.add(ahead);
+    }
+    for (int i = 0; i < all.size(); i++) {
+      FeedIntake intake = all.get((roundRobinOffset + i) % all.size());
+      if (intake.drainInto(builder, limits, gate::isOpen)) {
+        from.add(intake);
+      }
+    }
+    roundRobinOffset = all.isEmpty() ? 0 : (roundRobinOffset + 1) % all.size();
+    return from;
+  }
+
+  private void propose(InFlightBatch now) {
+    if (ended) {
+      return;
+    }
+    var unused =
+        proposer
+            .proposeOnce(now.bytes())
+            .whenComplete(
+                (committed, error) ->
+                    thread.execute(() -> onProposalResult(now, committed, error)));
+  }
+
+  private void onProposalResult(
+      InFlightBatch now, @Nullable Committed committed, @Nullable Throwable error) {
+    if (ended || currentBatch == null || currentBatch.sequence() != now.sequence()) {
+      return;
+    }
+    if (committed == null) {
+      onProposalFailed(now, FailureCause.unwrap(error));
+      return;
+    }
+    switch (committed.outcome()) {
+      case APPLIED -> onBatchCommitted(now, Outcome.APPLIED);
+      case DUPLICATE -> {
+        if (now.retried()) {
+          onBatchCommitted(now, Outcome.DUPLICATE);
+        } else {
+          abort(
+              "batch "
+                  + now.sequence()
+                  + " of this leader's changes (epoch "
+                  + leaderTerm.epoch()
+                  + ") had already been committed by another member");
+        }
+      }
+      case STALE_EPOCH ->
+          abort(
+              "a leader has taken over since this member's promotion (epoch "
+                  + leaderTerm.epoch()
+                  + ")");
+      case GAP ->
+          abort(
+              "batch "
+                  + now.sequence()
+                  + " of this leader's changes (epoch "
+                  + leaderTerm.epoch()
+                  + ") was committed out of sequence");
+      default -> abort("batch " + now.sequence() + " could not be decoded, which is a bug");
+    }
+  }
+
+  private void onProposalFailed(InFlightBatch now, Throwable error) {
+    if (error instanceof LogUnavailableException || error instanceof RejectedExecutionException) {
+      counters.countRetry();
+      log.debug("Retrying batch {} of changes: {}", now.sequence(), error.getMessage());
+      InFlightBatch again = now.asRetry();
+      currentBatch = again;
+      NodeLoop.Timer unused = thread.schedule(backoff.next(), () -> propose(again));
+    } else {
+      log.error(
+          "Batch {} of changes ({} bytes) could not be committed to the Raft log.",
+          now.sequence(),
+          now.bytes().length,
+          error);
+      abort("batch " + now.sequence() + " could not be committed: " + error);
+    }
+  }
+
+  private void onBatchCommitted(InFlightBatch now, Outcome outcome) {
+    backoff.reset();
+    counters.countCommittedBatch(now.mutations(), outcome == Outcome.DUPLICATE);
+    now.from().forEach(FeedIntake::onBatchCommitted);
+    sequence = now.sequence();
+    currentBatch = null;
+    batchInFlight = false;
+    proposeNextBatch();
+    completeDrainRequests();
+    notifyCapacityAvailable();
+  }
+
+  /**
+   * Triggers a resync for each queue that has drained after an overflow. This also runs if all
+   * changes were rejected, because a full replicated state still needs the dropped deletions.
+   */
+  private void notifyCapacityAvailable() {
+    for (FeedIntake intake : intakes) {
+      if (intake.pollOverflowRecovered()) {
+        onCapacityAvailable.accept(intake);
+      }
+    }
+  }
+
+  private void abort(String why) {
+    end();
+    onFailure.accept(why);
+  }
+
+  private void completeDrainRequests() {
+    InFlightBatch now = currentBatch;
+    drains.removeIf(
+        drain -> {
+          boolean idle =
+              ended
+                  || drain.intake().isEmpty()
+                      && (now == null || !now.from().contains(drain.intake()));
+          return idle && drain.done().complete(null);
+        });
+  }
+}

@@ -1,0 +1,104 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.TransferCheck;
+import io.ssyncd.node.TransferCheck.Verdict;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.members.SuccessorSelector;
+import io.ssyncd.node.readiness.Ranking;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether a planned handover should start. Thread-safe.
+ *
+ * @param own this member's readiness, which is newer than its published status message
+ * @param hasClients whether clients are known to use this host now
+ * @param vipFollowsLeader whether the handover would move clients to the target
+ */
+public record HandoverPrecheck(
+    String self,
+    ReplicatedLog raft,
+    ClusterMemberView members,
+    SuccessorSelector successors,
+    Supplier<MemberReadiness> own,
+    BooleanSupplier hasClients,
+    boolean vipFollowsLeader) {
+
+  /**
+   * Decides whether a handover to the member should proceed, wait or be refused; see {@link
+   * io.ssyncd.node.SyncNode#checkTransfer}.
+   */
+  public TransferCheck check(@Nullable String member) {
+    String name = member == null ? successors.best().orElse(null) : member;
+    Optional<MemberInfo> target =
+        members
+            .find(name)
+            .filter(known -> !known.member().witness() && !readiness(known).isInMaintenance());
+    Optional<MemberInfo> leader =
+        members.find(raft.status().leader()).filter(known -> known.member().reachable());
+    // Proceed if the target is invalid, because the transfer reports that error itself. Without a
+    // leader, a handover cannot do harm.
+    if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
+      return new TransferCheck(name, Verdict.PROCEED, "");
+    }
+    MemberReadiness its = readiness(target.get());
+    MemberReadiness leaders = readiness(leader.get());
+    boolean clientsAreThere =
+        target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
+    // Refuse a less ready target, unless it already has the clients and they would not follow the
+    // leader.
+    if (Ranking.isWorseTarget(its, leaders) && (vipFollowsLeader || !clientsAreThere)) {
+      return new TransferCheck(
+          name,
+          Verdict.REFUSE,
+          name
+              + " is less ready than the leader "
+              + leader.get().name()
+              + " ("
+              + its.describe()
+              + ")");
+    }
+    // Do not wait for the target to catch up if it already has the clients or the leader has an
+    // outage.
+    boolean urgent = clientsAreThere || Ranking.servesMore(its, leaders);
+    boolean catchingUp =
+        its.problems().values().stream()
+            .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
+    return catchingUp && !urgent
+        ? new TransferCheck(name, Verdict.WAIT, name + " is catching up (" + its.describe() + ")")
+        : new TransferCheck(name, Verdict.PROCEED, "");
+  }
+
+  /**
+   * Returns a member's readiness as a handover target. If the VIP follows the leader, a stopped
+   * proxy always counts as an outage. Otherwise a 1.0.0 member's stopped proxy is assumed to start
+   * on promotion.
+   */
+  private MemberReadiness readiness(MemberInfo known) {
+    MemberReadiness readiness =
+        members
+            .readiness(own.get())
+            .getOrDefault(known.name(), known.readiness())
+            .without(MemberReadiness.CLUSTER);
+    Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
+    subjects.replaceAll(
+        (subject, its) -> {
+          if (its.impact() != Readiness.Impact.OUTAGE) {
+            return its;
+          }
+          if (vipFollowsLeader) {
+            return Readiness.unavailable(its.reason());
+          }
+          return readiness.reported() ? its : its.asDeliberate();
+        });
+    return MemberReadiness.of(subjects);
+  }
+}

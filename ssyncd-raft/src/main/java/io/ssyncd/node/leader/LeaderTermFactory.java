@@ -1,0 +1,136 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.clock.LocalTimeTableView;
+import io.ssyncd.node.clock.TimestampRebase;
+import io.ssyncd.node.feed.LeaderFeed;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.IngestBatcher;
+import io.ssyncd.node.ingest.IngestCounters;
+import io.ssyncd.node.ingest.MergeIntake;
+import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.table.SessionTable;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Creates the components of one leader term: the batcher that proposes changes, and the per-term
+ * state of each replicated farm and record kind.
+ */
+public final class LeaderTermFactory implements PromotionDelegate {
+  private final NodeConfig config;
+  private final NodeTuning tuning;
+  private final NodeLoop loop;
+  private final NodeLoop ingestThread;
+  private final Proposer proposer;
+  private final SessionTable table;
+  private final TableLimits limits;
+  private final UpgradeGate gate;
+  private final LocalFeedRegistry feeds;
+  private final ClusterServices services;
+  private final LeadershipTransferCoordinator transfers;
+  private final LeaderClockOffset clock;
+  private final IngestCounters ingested = new IngestCounters();
+
+  /**
+   * @param loop the node thread
+   * @param ingestThread the thread that batches and proposes changes
+   * @param clock the offset of the clock that timestamped the kernel records
+   */
+  public LeaderTermFactory(
+      NodeConfig config,
+      NodeTuning tuning,
+      NodeLoop loop,
+      NodeLoop ingestThread,
+      Proposer proposer,
+      SessionTable table,
+      TableLimits limits,
+      UpgradeGate gate,
+      LocalFeedRegistry feeds,
+      ClusterServices services,
+      LeadershipTransferCoordinator transfers,
+      LeaderClockOffset clock) {
+    this.config = config;
+    this.tuning = tuning;
+    this.loop = loop;
+    this.ingestThread = ingestThread;
+    this.proposer = proposer;
+    this.table = table;
+    this.limits = limits;
+    this.gate = gate;
+    this.feeds = feeds;
+    this.services = services;
+    this.transfers = transfers;
+    this.clock = clock;
+  }
+
+  /** Returns the ingest counters, accumulated over all terms. */
+  public IngestCounters ingestCounters() {
+    return ingested;
+  }
+
+  @Override
+  public LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion of) {
+    feeds.reconcile();
+    IngestBatcher ingest =
+        new IngestBatcher(
+            leaderTerm,
+            config.name(),
+            proposer,
+            limits,
+            gate,
+            ingestThread,
+            tuning,
+            ingested,
+            why -> loop.execute(() -> of.onIngestFailed(leaderTerm, why)),
+            intake -> loop.execute(() -> resync(of, intake)));
+    FeedIntake rebaseIntake =
+        new FeedIntake(
+            "ages of records",
+            table,
+            FeedIntake.MAX_KEYS,
+            new FeedCounters(),
+            ingest::wake,
+            () -> {},
+            ingest::readsLabels);
+    ingest.add(rebaseIntake);
+    TimestampRebase rebase =
+        new TimestampRebase(
+            table, clock, leaderTerm, rebaseIntake, () -> ingest.whenDrained(rebaseIntake), loop);
+    return new LeaderFeeds(
+        config.promotion().write(),
+        config.promotion().deadline(),
+        ingest,
+        new MergeIntake(table, LocalTimeTableView.ofLeader(table), feeds, ingest),
+        loop,
+        local ->
+            new LeaderFeed(local, leaderTerm, ingest, loop, tuning, table, rebase, of::advance),
+        feeds.all());
+  }
+
+  @Override
+  public CompletableFuture<Void> startServices(LeaderTerm leaderTerm) {
+    return services.notifyPromoted(leaderTerm);
+  }
+
+  private static void resync(Promotion of, FeedIntake intake) {
+    LeaderFeeds leading = of.feeds();
+    if (leading != null) {
+      leading.resync(intake);
+    }
+  }
+
+  @Override
+  public void transferLeadership() {
+    transfers.yieldLeadership();
+  }
+}

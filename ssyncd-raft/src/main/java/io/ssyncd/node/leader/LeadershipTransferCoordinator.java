@@ -1,0 +1,327 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.FarmHealth;
+import io.ssyncd.node.members.SuccessorSelector;
+import io.ssyncd.node.readiness.HandoverPolicy;
+import io.ssyncd.node.readiness.Ranking;
+import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts leadership transfers (Ongaro's dissertation, section 3.10). An operator can request one
+ * from any thread. The node thread automatically moves leadership away from a witness, a member in
+ * maintenance mode or a leader that is not ready, and towards the VIP holder.
+ */
+public final class LeadershipTransferCoordinator {
+  private static final Logger log = LoggerFactory.getLogger(LeadershipTransferCoordinator.class);
+
+  /**
+   * The first retry comes soon, because the first request for leadership often fails during an
+   * election, and sessions are not replicated until one succeeds.
+   */
+  private static final Duration INITIAL_RETRY_DELAY = Duration.ofMillis(250);
+
+  /** For this long after startup, a disconnected Pound may simply not have been contacted yet. */
+  private static final Duration STARTUP_GRACE_PERIOD = Duration.ofSeconds(3);
+
+  private final NodeTuning tuning;
+  private final boolean witness;
+  private final boolean vipFollowsLeader;
+
+  /**
+   * How long another member must hold the VIP, after this leader has finished its writes, before
+   * leadership moves to that member.
+   */
+  private final Duration holdDown;
+
+  private final NodeLoop loop;
+  private final ReplicatedLog raft;
+  private final ClusterMemberView members;
+  private final SuccessorSelector successors;
+  private final HandoverPolicy policy;
+  private final ClusterServices services;
+  private final Backoff retryBackoff;
+  private boolean transferInProgress;
+  private long vipHolderSinceNanos;
+  private @Nullable String vipHolder;
+  private long notBefore = System.nanoTime();
+  private volatile @Nullable Warning warning;
+  private volatile MemberReadiness own = MemberReadiness.of(Map.of());
+  private final long begunNanos = System.nanoTime();
+  private volatile boolean outdone;
+  private volatile @Nullable String betterLeader;
+  private volatile @Nullable Warning noEventsWarning;
+
+  public LeadershipTransferCoordinator(
+      NodeConfig config,
+      NodeTuning tuning,
+      NodeLoop loop,
+      ReplicatedLog raft,
+      ClusterMemberView members,
+      SuccessorSelector successors,
+      ClusterServices services) {
+    this.services = services;
+    this.tuning = tuning;
+    this.witness = config.witness();
+    this.vipFollowsLeader = config.promotion().drawsAddress();
+    this.holdDown = config.promotion().following().holdDown();
+    this.loop = loop;
+    this.raft = raft;
+    this.members = members;
+    this.successors = successors;
+    this.policy =
+        new HandoverPolicy(
+            tuning.memberStatusMaxAge(), tuning.transferPause(), vipFollowsLeader, begunNanos);
+    this.retryBackoff = new Backoff(INITIAL_RETRY_DELAY, tuning.transferPause());
+  }
+
+  public @Nullable Warning warning() {
+    return warning;
+  }
+
+  public @Nullable Warning noEventsWarning() {
+    return noEventsWarning;
+  }
+
+  /** Returns whether another member could serve everything that this host serves, and more. */
+  public boolean canOtherMemberServeMore() {
+    return outdone;
+  }
+
+  /**
+   * Returns the better-prepared member to which this member would hand over leadership, or null if
+   * it would stay leader.
+   */
+  public @Nullable String betterLeader() {
+    return betterLeader;
+  }
+
+  /** Returns whether a handover to a better member is running or can start within a second. */
+  public boolean isHandoverImminent() {
+    return betterLeader != null
+        && (transferInProgress || notBefore - System.nanoTime() <= Readiness.MAX_DELAY.toNanos());
+  }
+
+  /**
+   * Transfers leadership to the named member, or to the best successor if the name is null.
+   * Thread-safe.
+   */
+  public CompletableFuture<Void> transferTo(@Nullable String member) {
+    if (member == null) {
+      Optional<String> best = successors.best();
+      if (best.isEmpty()) {
+        return refused("no other member that could become leader is reachable");
+      }
+      // If the VIP follows the leader, refuse a successor that serves less, because it would cause
+      // an outage and hand leadership back. Otherwise its proxy may start on promotion.
+      MemberReadiness its =
+          members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
+      if (vipFollowsLeader && raft.status().role() == Role.LEADER && Ranking.servesMore(own, its)) {
+        return refused(best.get() + " cannot serve clients (" + its.describe() + ")");
+      }
+      return services.transfer(raft, best.get());
+    }
+    Optional<LogMember> successor =
+        raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
+    if (successor.isEmpty() || successor.get().witness()) {
+      return CompletableFuture.failedFuture(
+          new IllegalArgumentException(
+              successor.isEmpty()
+                  ? "The cluster has no member named " + member + "."
+                  : member + " is a witness and cannot take over as leader."));
+    }
+    if (members.isInMaintenanceMode(member)) {
+      return CompletableFuture.failedFuture(
+          new LogUnavailableException(
+              member
+                  + " is in maintenance mode. Run ssyncdctl maintenance off on that member"
+                  + " first."));
+    }
+    return services.transfer(raft, member);
+  }
+
+  private static CompletableFuture<Void> refused(String why) {
+    return CompletableFuture.failedFuture(new LogUnavailableException(why));
+  }
+
+  /**
+   * Moves leadership away from a witness or a member in maintenance mode, or warns if there is no
+   * successor.
+   *
+   * @param leads whether this member is currently the leader
+   */
+  public void handOverIfIneligible(boolean leads) {
+    if (!leads) {
+      warning = null;
+    } else {
+      yieldLeadership();
+    }
+  }
+
+  /**
+   * Transfers leadership to the best successor, or warns if there is none. Does nothing during a
+   * transfer and the pause that follows it.
+   */
+  void yieldLeadership() {
+    if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
+      Optional<String> successor = successors.best();
+      if (successor.isPresent()) {
+        startTransfer(successor.get(), tuning.transferPause());
+      } else {
+        warning =
+            witness
+                ? WarningCatalogue.WITNESS_LEADS.with(
+                    "This witness is the leader, and no balancer is reachable to take over. No"
+                        + " sessions are replicated.")
+                : WarningCatalogue.OUT_OF_SERVICE.with(
+                    "This member is in maintenance mode, but remains leader because no other"
+                        + " balancer is reachable. No member serves clients.");
+      }
+    }
+  }
+
+  /**
+   * Transfers leadership to the VIP holder after the hold-down time.
+   *
+   * @param away whether this member leads and has finished its writes, but does not hold the VIP
+   */
+  public void handOverToVipHolder(boolean away, MemberReadiness readiness) {
+    if (!away) {
+      vipHolder = null;
+      warning = null;
+      return;
+    }
+    long now = System.nanoTime();
+    String holder = successors.vipHolder(readiness).orElse(null);
+    if (holder == null || !holder.equals(vipHolder)) {
+      vipHolder = holder;
+      vipHolderSinceNanos = now;
+    }
+    warning =
+        WarningCatalogue.VIP_ELSEWHERE.with(
+            "This member is the leader but does not hold the VIP, so new sessions are not"
+                + " replicated. "
+                + (holder == null
+                    ? "No other eligible member holds the VIP."
+                    : holder + " holds the VIP."));
+    if (holder != null
+        && !transferInProgress
+        && now - vipHolderSinceNanos >= holdDown.toNanos()
+        && now - notBefore >= 0) {
+      startTransfer(holder, tuning.transferPause());
+    }
+  }
+
+  /** Hands leadership to a better member if this one leads and is not ready. */
+  public void handOverIfNotReady(boolean leads, MemberReadiness readiness) {
+    long now = System.nanoTime();
+    own = readiness;
+    policy.observe(readiness, leads, now);
+    if (readiness.problems().isEmpty()) {
+      outdone = false;
+      betterLeader = null;
+      noEventsWarning = null;
+      return;
+    }
+    LogStatus status = raft.status();
+    betterLeader = successors.bestWhere(policy::wouldYieldTo, status).orElse(null);
+    outdone =
+        now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
+            && successors.hasCandidateWhere(policy::isOutdoneBy);
+    String successor =
+        leads ? successors.bestWhere(policy::isHandoverDueTo, status).orElse(null) : null;
+    updateNoEventsWarning(
+        leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
+    if (successor != null && !transferInProgress && now - notBefore >= 0) {
+      log.warn(
+          "This leader is not ready to serve clients ({}). {} is better prepared to lead.",
+          readiness.describe(),
+          successor);
+      startTransfer(successor, policy.onHandoverStarted(), retryBackoff.next());
+    }
+  }
+
+  /** Tracks this member's readiness as on a follower, so it never starts a transfer. */
+  public void observeReadiness(MemberReadiness readiness) {
+    handOverIfNotReady(/* leads= */ false, readiness);
+  }
+
+  private void updateNoEventsWarning(List<String> farms) {
+    if (farms.isEmpty()) {
+      noEventsWarning = null;
+      return;
+    }
+    String successor = betterLeader;
+    Warning found =
+        WarningCatalogue.DEAF_LEADS.with(
+            "This member is the leader, but the Pound of "
+                + String.join(", ", farms)
+                + " sends no session events, so its sessions are not replicated. "
+                + (successor == null
+                    ? "No other member is better prepared to lead."
+                    : successor + " will take over."));
+    if (!found.equals(noEventsWarning)) {
+      log.warn("{}", found.text());
+    }
+    noEventsWarning = found;
+  }
+
+  /**
+   * Requests a leadership transfer to this member, unless a transfer is running or the delay after
+   * the last attempt has not passed. Failed requests back off exponentially.
+   */
+  void requestLeadership(String self, String why, Duration pause) {
+    if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
+      log.info("Requesting leadership because {}.", why);
+      startTransfer(self, pause, retryBackoff.next());
+    }
+  }
+
+  private void startTransfer(String successor, Duration pause) {
+    startTransfer(successor, pause, pause);
+  }
+
+  private void startTransfer(String successor, Duration pause, Duration pauseAfterFailure) {
+    transferInProgress = true;
+    notBefore = System.nanoTime() + pause.toNanos();
+    log.info("Handing leadership over to {}.", successor);
+    var unused =
+        raft.transfer(successor)
+            .whenComplete(
+                (done, error) ->
+                    loop.execute(
+                        () -> {
+                          transferInProgress = false;
+                          if (error == null) {
+                            retryBackoff.reset();
+                          } else {
+                            notBefore = System.nanoTime() + pauseAfterFailure.toNanos();
+                            log.warn(
+                                "The leadership transfer to {} failed: {}",
+                                successor,
+                                error.toString());
+                          }
+                        }));
+  }
+}

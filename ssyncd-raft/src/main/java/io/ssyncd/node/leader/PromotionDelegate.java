@@ -1,0 +1,30 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.feed.LeaderFeeds;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Creates the per-term components that a promotion needs, and transfers leadership if this member
+ * must not lead.
+ */
+public interface PromotionDelegate {
+  /**
+   * Creates the sources and sinks of a term whose OPEN entry is applied, without starting them.
+   *
+   * @param of the promotion to notify of their progress
+   */
+  LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion of);
+
+  /**
+   * Notifies the cluster services, such as file sets and datasets, of the promotion. The future
+   * completes when they are ready.
+   */
+  CompletableFuture<Void> startServices(LeaderTerm leaderTerm);
+
+  /**
+   * Starts a leadership transfer. Called when a witness or a member in maintenance mode wins an
+   * election.
+   */
+  void transferLeadership();
+}

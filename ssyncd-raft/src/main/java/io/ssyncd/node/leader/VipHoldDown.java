@@ -1,0 +1,86 @@
+package io.ssyncd.node.leader;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Debounces VIP moves before leadership follows them. Normally the VIP must stay for a short settle
+ * time, which hides keepalived's brief double masters. A VIP that returns soon after it left must
+ * stay for the hold-down time, so that a flapping VIP moves leadership only once.
+ *
+ * <p>Times come from {@link System#nanoTime}. Not thread-safe.
+ */
+final class VipHoldDown {
+  /**
+   * The VIP counts as flapping after this many moves in one window, which means that it arrived and
+   * left twice.
+   */
+  static final int FLAP_THRESHOLD = 4;
+
+  private static final Duration MIN_FLAP_WINDOW = Duration.ofMinutes(1);
+
+  private final long settle;
+  private final long holdDown;
+  private final long window;
+  private final Deque<Long> recentMoveTimes = new ArrayDeque<>();
+  private boolean vipHere;
+  private long arrivedNanos;
+  private @Nullable Long leftNanos;
+  private long requiredStayNanos;
+  private long moves;
+
+  /**
+   * Creates a tracker that assumes the VIP is on another host.
+   *
+   * @param settle how long a newly arrived VIP must stay
+   * @param holdDown how long the VIP must stay if it left this host less than this time ago
+   */
+  VipHoldDown(Duration settle, Duration holdDown) {
+    this.settle = settle.toNanos();
+    this.holdDown = holdDown.toNanos();
+    Duration ten = holdDown.multipliedBy(10);
+    this.window = (ten.compareTo(MIN_FLAP_WINDOW) > 0 ? ten : MIN_FLAP_WINDOW).toNanos();
+  }
+
+  /** Records whether the VIP is on this host. An expected move does not count as flapping. */
+  void update(boolean isHere, boolean expected, long now) {
+    while (!recentMoveTimes.isEmpty() && now - recentMoveTimes.getFirst() > window) {
+      recentMoveTimes.removeFirst();
+    }
+    if (isHere == vipHere) {
+      return;
+    }
+    if (isHere) {
+      boolean calm = leftNanos == null || now - leftNanos >= holdDown;
+      requiredStayNanos = calm ? settle : Math.max(settle, holdDown);
+      arrivedNanos = now;
+    } else if (now - arrivedNanos >= settle) {
+      leftNanos = now;
+    }
+    vipHere = isHere;
+    moves++;
+    if (!expected) {
+      recentMoveTimes.addLast(now);
+    }
+    if (recentMoveTimes.size() > FLAP_THRESHOLD) {
+      recentMoveTimes.removeFirst();
+    }
+  }
+
+  /** Returns whether the VIP has been on this host long enough for leadership to follow it. */
+  boolean isStableHere(long now) {
+    return vipHere && now - arrivedNanos >= requiredStayNanos;
+  }
+
+  /** Returns whether the VIP has recently moved to and from this host several times. */
+  boolean isFlapping() {
+    return recentMoveTimes.size() >= FLAP_THRESHOLD;
+  }
+
+  /** Returns how often the VIP has arrived at or left this host. */
+  long moveCount() {
+    return moves;
+  }
+}

@@ -1,0 +1,106 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.SuccessorSelector;
+import io.ssyncd.node.vip.VipWatch;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * After an unplanned election, transfers leadership to a healthy member that holds the VIP, so that
+ * the VIP does not have to move. The holder is either the old leader, which had only paused, or the
+ * member that keepalived chose during the election.
+ *
+ * <p>The new leader's promotion continues meanwhile, so a real crash is handled without delay. Its
+ * track file value takes over an abandoned VIP but preempts no serving member. Confined to the node
+ * thread.
+ */
+public final class VipHolderHandover {
+  /**
+   * How long a new leader waits for the VIP holder to respond, counted from the election. By
+   * default, the election itself takes at least 0.4 s.
+   */
+  static final Duration WINDOW = Duration.ofMillis(1500);
+
+  private static final Logger log = LoggerFactory.getLogger(VipHolderHandover.class);
+
+  private final NodeConfig config;
+  private final ReplicatedLog raft;
+  private final ClusterMemberView members;
+  private final SuccessorSelector successors;
+  private final LeadershipTransferCoordinator transfers;
+  private CompletableFuture<Void> transfer = CompletableFuture.completedFuture(null);
+  private long transferTerm = -1;
+
+  /**
+   * Whether the VIP holder is reachable. If so, it gets twice as long to report that it is a
+   * follower.
+   */
+  private boolean holderReachable;
+
+  public VipHolderHandover(
+      NodeConfig config,
+      ReplicatedLog raft,
+      ClusterMemberView members,
+      SuccessorSelector successors,
+      LeadershipTransferCoordinator transfers) {
+    this.config = config;
+    this.raft = raft;
+    this.members = members;
+    this.successors = successors;
+    this.transfers = transfers;
+  }
+
+  /** Returns whether this member leads but must not take the VIP from its holder yet. */
+  public boolean isPending(PromotionState.View view, VipWatch vip) {
+    Duration window = holderReachable ? WINDOW.multipliedBy(2) : WINDOW;
+    Duration wait = transfer.isDone() ? window : config.promotion().deadline();
+    return view.leads()
+        && config.promotion().drawsAddress()
+        && !vip.mayBeHere()
+        && System.nanoTime() - view.electedNanos() < wait.toNanos()
+        && raft.wasElectedAfterTimeout()
+        && members.listMembers().stream().anyMatch(this::heldVip);
+  }
+
+  /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
+  public void tick(PromotionState.View view, VipWatch vip, MemberReadiness own) {
+    long term = raft.status().term();
+    if (term == transferTerm || !isPending(view, vip)) {
+      holderReachable = false;
+      return;
+    }
+    String holder = successors.vipHolder(own).orElse(null);
+    holderReachable = holder != null;
+    // Require FOLLOWER or DRAINING, because a crashed or paused leader's last status message shows
+    // neither.
+    NodeState state = holder == null ? null : members.state(holder);
+    if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
+      log.info("{} holds the VIP and can serve clients, so it should be the leader.", holder);
+      transferTerm = term;
+      transfer =
+          transfers
+              .transferTo(holder)
+              .whenComplete(
+                  (done, error) -> {
+                    if (error != null) {
+                      log.warn(
+                          "The handover to the VIP holder {} failed, so this member stays leader"
+                              + " and will take the VIP: {}",
+                          holder,
+                          error.toString());
+                    }
+                  });
+    }
+  }
+
+  private boolean heldVip(ClusterMemberView.MemberInfo known) {
+    return known.holdsVip() && !known.name().equals(config.name());
+  }
+}

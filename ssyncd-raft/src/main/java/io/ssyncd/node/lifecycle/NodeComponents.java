@@ -1,0 +1,471 @@
+package io.ssyncd.node.lifecycle;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeChange;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.admin.FarmNameValidator;
+import io.ssyncd.node.admin.LocalClearApplier;
+import io.ssyncd.node.admin.OperatorCommandExecutor;
+import io.ssyncd.node.admin.OperatorCommands;
+import io.ssyncd.node.admin.OperatorWriteExecutor;
+import io.ssyncd.node.admin.PurgeCoordinator;
+import io.ssyncd.node.admin.PurgeLogCompactor;
+import io.ssyncd.node.admin.RecordImportFactory;
+import io.ssyncd.node.admin.SnapshotSaveRestore;
+import io.ssyncd.node.base.DataDirectory;
+import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.clock.LocalTimeTableView;
+import io.ssyncd.node.diff.TableDiffs;
+import io.ssyncd.node.feed.FollowerTrafficDetector;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.feed.StandbyProxyMarker;
+import io.ssyncd.node.feed.StandbySyncScheduler;
+import io.ssyncd.node.feed.UnrestorableRecordsCheck;
+import io.ssyncd.node.history.Histories;
+import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.leader.ClusterContents;
+import io.ssyncd.node.leader.HandoverPrecheck;
+import io.ssyncd.node.leader.LeaderTermFactory;
+import io.ssyncd.node.leader.LeadershipTransferCoordinator;
+import io.ssyncd.node.leader.LeaseKeeper;
+import io.ssyncd.node.leader.Promotion;
+import io.ssyncd.node.leader.QuorumLossRecovery;
+import io.ssyncd.node.leader.TransferDelay;
+import io.ssyncd.node.leader.VipHolderHandover;
+import io.ssyncd.node.leader.VipLeadershipFollower;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.DigestChecker;
+import io.ssyncd.node.members.MemberDifferences;
+import io.ssyncd.node.members.SuccessorSelector;
+import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.merge.SessionMerge;
+import io.ssyncd.node.readiness.ReadinessLog;
+import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.status.LeaderChangeHistory;
+import io.ssyncd.node.status.MemberStatusPublisher;
+import io.ssyncd.node.status.NodeChangeNotifier;
+import io.ssyncd.node.status.NodeStatusAssembler;
+import io.ssyncd.node.status.ReadinessMonitor;
+import io.ssyncd.node.status.TrackPolicy;
+import io.ssyncd.node.status.TrackUpdater;
+import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.session.Feed;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableView;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates and wires together all components of a member. {@link NodeEventDispatcher} drives them,
+ * and {@link NodeShutdown} shuts them down.
+ */
+public final class NodeComponents {
+  /**
+   * Listeners are told that the quorum is lost after it has been missing for this many election
+   * timeouts.
+   */
+  private static final int ELECTIONS_WITHOUT_QUORUM = 4;
+
+  final NodeConfig config;
+  final NodeTuning tuning;
+  final ReplicatedLog raft;
+  final SessionTable table;
+  final DataDirectory directory;
+  public final MaintenanceModeFlag outOfService;
+  private volatile LogConfig configuredMembership;
+  final NodeThreads threads;
+  final TableLimits limits;
+  public final LocalFeedRegistry feeds;
+  final Promotion promotion;
+  final LeaseKeeper lease;
+  final LocalVipMonitor traffic;
+  final UnrestorableRecordsCheck unwritten;
+  final MemberStatusPublisher announcer;
+  final TrackUpdater track;
+  public final ClusterMemberView members;
+  final SuccessorSelector successors;
+  final ReadinessMonitor readiness;
+  final ReadinessLog readinessLog = new ReadinessLog();
+  public final HandoverPrecheck transferChecks;
+  final UpgradeGate gate;
+  final ClusterServices services;
+  public final DigestChecker digests;
+  public final SnapshotSaveRestore snapshots;
+  public final LeadershipTransferCoordinator transfers;
+  public final LeadershipControl leadershipControl;
+  final VipLeadershipFollower vipFollower;
+  final VipHolderHandover leadershipReturn;
+  final StallWatch stallWatch;
+  final QuorumLossRecovery recovery;
+  public final LeaderTermFactory leaderTerms;
+  public final RecordImportFactory imports;
+  final Proposer proposer;
+  public final OperatorCommands operatorCommands;
+  public final LocalClearApplier clears;
+  final PurgeLogCompactor purgedFiles;
+  public final PurgeCoordinator purges;
+  final ReplicaFreshness freshness;
+  public final OperatorWriteExecutor writes;
+  final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
+  public final NodeStatusAssembler status;
+  final NodeChangeNotifier changes;
+  public final StandbySyncScheduler followerWrites;
+  final SessionMerge merge;
+  public final TableDiffs diffs;
+  final LeaderClockOffset recordsClock;
+  public final LeaderChangeHistory leaders;
+  public final Histories histories;
+  public final NodeEventDispatcher ticks;
+
+  /**
+   * The listeners and status contributors that the embedding program registered.
+   *
+   * @param listeners notified of state changes
+   * @param statusParts components that add warnings and queues to the status
+   */
+  public record Observers(List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
+
+  public NodeComponents(
+      NodeConfig config,
+      NodeTuning tuning,
+      ReplicatedLog raft,
+      SessionTable table,
+      ClusterServices services,
+      List<EndpointFactory> endpoints,
+      VipWatch.Host host,
+      DataDirectory directory,
+      Observers audience) {
+    this.config = config;
+    this.configuredMembership = config.log();
+    this.tuning = tuning;
+    this.raft = raft;
+    this.table = table;
+    this.services = services;
+    this.directory = directory;
+    this.outOfService = new MaintenanceModeFlag(config.dataDirectory());
+    this.threads = NodeThreads.of(config.name());
+    NodeLoop loop = threads.node();
+    this.limits = new TableLimits(config.limits(), table);
+    this.feeds =
+        new LocalFeedRegistry(
+            config.witness() ? List.of() : config.feeds(),
+            table,
+            loop,
+            tuning.writeTimeout(),
+            config.promotion().write(),
+            endpoints,
+            new FeedLifecycleListener());
+    this.traffic =
+        new LocalVipMonitor(config, host, threads.watch(), () -> loop.execute(this::onVipMoved));
+    this.members =
+        new ClusterMemberView(
+            raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
+    this.successors =
+        new SuccessorSelector(members, config.name(), doesVipFollowLeader(config), services::lag);
+    this.gate = new UpgradeGate(members, table, services.all().keySet());
+    this.proposer = new Proposer(raft, table, gate, loop, tuning);
+    this.recordsClock = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
+    TableView toWrite = new LocalTimeTableView(table, recordsClock::aheadMs);
+    raft.preferHeirs(successors.successorOrder());
+    this.purgedFiles = new PurgeLogCompactor(raft);
+    this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgedFiles);
+    this.digests = new DigestChecker(proposer, table, members, loop, tuning, config.digestEvery());
+    this.snapshots = new SnapshotSaveRestore(config, limits, table, proposer);
+    this.transfers =
+        new LeadershipTransferCoordinator(
+            config, tuning, loop, raft, members, successors, services);
+    this.vipFollower = new VipLeadershipFollower(config, tuning, transfers);
+    this.leaderTerms =
+        new LeaderTermFactory(
+            config,
+            tuning,
+            loop,
+            threads.ingest(),
+            proposer,
+            table,
+            limits,
+            gate,
+            feeds,
+            services,
+            transfers,
+            recordsClock);
+    this.promotion =
+        new Promotion(
+            config,
+            tuning,
+            loop,
+            proposer,
+            table,
+            () -> config.witness() || outOfService.isEnabled(),
+            leaderTerms,
+            this::onStateChanged);
+    this.imports = new RecordImportFactory(config.name(), loop, promotion, raft, table);
+    this.freshness = new ReplicaFreshness(directory);
+    this.writes =
+        new OperatorWriteExecutor(
+            config,
+            proposer,
+            raft,
+            toWrite,
+            feeds,
+            freshness,
+            promotion::leaderTerm,
+            () -> loop.execute(this::onLastKnownWritten));
+    this.clears = new LocalClearApplier(raft, feeds, loop);
+    this.recovery =
+        new QuorumLossRecovery(
+            config,
+            tuning,
+            loop,
+            transfers,
+            feeds,
+            writes::write,
+            traffic::vip,
+            new ClusterContents(table, freshness, clears::isReady),
+            members);
+    TransferDelay transferDelay =
+        new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
+    this.leadershipControl =
+        new LeadershipControl(
+            config, transferDelay, transfers, outOfService, this::maintenanceModeSet);
+    this.unwritten = new UnrestorableRecordsCheck(config, table, feeds);
+    this.readiness =
+        new ReadinessMonitor(
+            config,
+            new ReadinessMonitor.Inputs(
+                raft,
+                table,
+                limits,
+                feeds,
+                unwritten,
+                services,
+                members,
+                promotion::view,
+                traffic::vip,
+                this::vipReadiness,
+                outOfService::isEnabled,
+                clears::isReady,
+                new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
+    this.transferChecks =
+        new HandoverPrecheck(
+            config.name(),
+            raft,
+            members,
+            successors,
+            readiness::own,
+            () -> traffic.vip().holdsVip() || feeds.hasClients(),
+            config.promotion().drawsAddress());
+    this.leadershipReturn = new VipHolderHandover(config, raft, members, successors, transfers);
+    this.track =
+        new TrackUpdater(
+            config,
+            outOfService,
+            raft,
+            threads.track(),
+            promotion::view,
+            readiness::own,
+            feeds,
+            traffic,
+            members,
+            successors,
+            recovery::hasUncommittedChanges,
+            transfers,
+            table,
+            unwritten,
+            leadershipReturn);
+    this.announcer =
+        new MemberStatusPublisher(
+            raft,
+            promotion::view,
+            feeds,
+            traffic,
+            digests,
+            gate,
+            services,
+            recovery::hasUncommittedChanges,
+            purgedFiles,
+            readiness);
+    this.changes =
+        new NodeChangeNotifier(
+            raft,
+            promotion::view,
+            config.log().electionTimeout().multipliedBy(ELECTIONS_WITHOUT_QUORUM),
+            audience.listeners());
+    this.lease = new LeaseKeeper(raft, loop, config.log().electionTimeout());
+    OperatorCommandExecutor commands =
+        new OperatorCommandExecutor(proposer, table, tuning.commandTimeout());
+    FarmNameValidator farms = new FarmNameValidator(config, feeds::configured, raft, table);
+    this.operatorCommands = new OperatorCommands(config, farms, commands, clears);
+    this.diffs =
+        new TableDiffs(
+            raft, table, config.name(), mark -> proposer.propose(mark, tuning.commandTimeout()));
+    this.leaders = new LeaderChangeHistory(tuning.memberStatusMaxAge());
+    this.histories = new Histories(raft, new LocalKeyAliases(feeds));
+    this.followerWrites =
+        new StandbySyncScheduler(config, toWrite, feeds, loop, clears::isReady, traffic::vip);
+    this.merge =
+        new SessionMerge(
+            config.name(),
+            raft,
+            table,
+            recordsClock::aheadMs,
+            () -> gate.isOpen(UpgradeGate.LABELS),
+            traffic,
+            promotion::feeds,
+            new SessionMerge.Threads(loop, threads.ingest(), threads.watch()));
+    this.status =
+        new NodeStatusAssembler(
+            config,
+            raft,
+            table,
+            promotion,
+            feeds,
+            members,
+            readiness,
+            gate,
+            digests,
+            limits,
+            this::vipStatus,
+            traffic,
+            Arrays.asList(
+                this::membershipMismatchWarning,
+                vipFollower::warning,
+                recovery::warning,
+                transfers::warning,
+                transfers::noEventsWarning,
+                followerTraffic::warning,
+                followerWrites::warning,
+                track::warning,
+                unwritten::warning,
+                snapshots::warning,
+                clears::warning,
+                directory::warning,
+                this::haltWarning),
+            () -> Stream.concat(Stream.of(merge), audience.statusParts().stream()));
+    this.stallWatch = new StallWatch(this);
+    this.ticks = new NodeEventDispatcher(this);
+  }
+
+  /**
+   * Applies a reloaded configuration; see {@link io.ssyncd.node.SyncNode#exchange}. Thread-safe.
+   */
+  public void reconfigure(
+      NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
+    configuredMembership = next.log();
+    limits.reconfigure(next.limits());
+    readiness.reconfigure(next);
+    threads
+        .node()
+        .execute(
+            () -> {
+              followerWrites.reconfigure(next.materialise());
+              if (!config.witness()) {
+                feeds.reconfigure(next.feeds(), kinds, shouldReopen);
+              }
+            });
+  }
+
+  /**
+   * Returns whether the VIP is assumed to follow the leader, which is the case unless leadership is
+   * configured to follow the VIP.
+   */
+  private static boolean doesVipFollowLeader(NodeConfig config) {
+    return !config.promotion().following().leadership();
+  }
+
+  // The following callbacks break construction cycles by forwarding to components that are created
+  // later.
+
+  private Readiness vipReadiness() {
+    return traffic.readiness(track.writtenValue()).worseOf(track.readiness());
+  }
+
+  private void onVipMoved() {
+    ticks.onVipMoved();
+  }
+
+  private void onStateChanged() {
+    ticks.onStateChanged();
+  }
+
+  private void maintenanceModeSet() {
+    ticks.onMaintenanceModeChanged();
+  }
+
+  private void onLastKnownWritten() {
+    track.onLastKnownWritten();
+  }
+
+  /**
+   * Makes standby sync compare all records again, because a new clock offset changes their local
+   * timestamps.
+   */
+  private void onClockOffsetChanged() {
+    followerWrites.restored(table.appliedIndex());
+  }
+
+  /** Returns a warning if the Raft membership differs from the configured members, or null. */
+  @Nullable Warning membershipMismatchWarning() {
+    return MemberDifferences.warning(configuredMembership, raft.members()).orElse(null);
+  }
+
+  private @Nullable Warning haltWarning() {
+    return ticks.haltWarning();
+  }
+
+  private NodeStatus.AddressStatus vipStatus() {
+    TrackPolicy.TrackValue trackValue = track.currentTrackValue();
+    return new NodeStatus.AddressStatus(
+        trackValue == null ? null : trackValue.value(),
+        trackValue == null ? null : trackValue.why(),
+        traffic.vip().locationName(),
+        traffic.vrrpInstanceStates(),
+        vipFollower.vipMoveCount(),
+        traffic.parsedLineCount(),
+        traffic.malformedLineCount());
+  }
+
+  /**
+   * Updates the forwarding queues and the leader's state when the replication of a farm or record
+   * kind starts or stops.
+   */
+  private final class FeedLifecycleListener implements LocalFeedRegistry.Listener {
+    @Override
+    public void onOpened(LocalFeed feed) {
+      merge.onFeedOpened(feed);
+      LeaderFeeds leading = promotion.feeds();
+      if (leading != null) {
+        leading.add(feed);
+        promotion.advance();
+      }
+    }
+
+    @Override
+    public void onClosing(LocalFeed feed) {
+      merge.onFeedClosing(feed);
+      LeaderFeeds leading = promotion.feeds();
+      if (leading != null) {
+        leading.remove(feed.feed());
+        promotion.advance();
+      }
+    }
+  }
+}

@@ -1,0 +1,178 @@
+package io.ssyncd.node.lifecycle;
+
+import io.ssyncd.log.Role;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.feed.LeaderFeeds;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Shuts a member down without losing changes: stops ingest, waits for pending changes to commit,
+ * hands over the VIP, and closes the components. Every step has a timeout.
+ */
+public final class NodeShutdown {
+  private static final Duration STEP_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration FEED_CLOSE_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration POLL = Duration.ofMillis(20);
+
+  /** Limits a long promotion.deadline to well below systemd's default stop timeout of 90 s. */
+  private static final Duration MAX_HANDOVER_WAIT = Duration.ofSeconds(30);
+
+  private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);
+
+  private final NodeComponents parts;
+
+  public NodeShutdown(NodeComponents parts) {
+    this.parts = parts;
+  }
+
+  /** Stops ingest, waits briefly for the queued changes to commit, and ends the leader term. */
+  public void drainIngest() {
+    CompletableFuture<Void> committed = new CompletableFuture<>();
+    NodeLoop loop = parts.threads.node();
+    loop.execute(
+        () -> {
+          parts.ticks.onShutdown();
+          parts.promotion.stopIngest();
+          LeaderFeeds leading = parts.promotion.feeds();
+          if (leading == null) {
+            committed.complete(null);
+          } else {
+            var unused = leading.whenCommitted().whenComplete((d, e) -> committed.complete(null));
+          }
+        });
+    if (!await(committed, STEP_TIMEOUT)) {
+      log.warn(
+          "Shutting down before all local changes were confirmed as committed. The latest sessions"
+              + " may not be replicated.");
+    }
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    loop.execute(
+        () -> {
+          parts.promotion.close();
+          ended.complete(null);
+        });
+    boolean unused = await(ended, STEP_TIMEOUT);
+  }
+
+  /**
+   * Hands leadership over and waits until the successor has taken the VIP. keepalived drops the VIP
+   * as soon as this process exits, and would give it to any member. Call it after {@link
+   * #drainIngest}.
+   */
+  public void handOverVip() {
+    Optional<String> successor = parts.successors.best();
+    if (!parts.track.isHoldingVip() || successor.isEmpty()) {
+      return;
+    }
+    CompletableFuture<Void> transfer =
+        isLeader() ? parts.raft.transfer(successor.get()) : CompletableFuture.completedFuture(null);
+    // If this member still leads after the transfer, the transfer failed or the successor handed
+    // leadership back.
+    BooleanSupplier failed =
+        () -> (transfer.isDone() && isLeader()) || parts.successors.best().isEmpty();
+    Duration timeout = Collections.min(List.of(MAX_HANDOVER_WAIT, parts.track.holdLimit()));
+    boolean ended =
+        awaitCondition(() -> !parts.track.claimsVip() || failed.getAsBoolean(), timeout);
+    if (!ended || parts.track.claimsVip()) {
+      log.warn("No other member has taken the VIP yet. This member stops anyway.");
+    } else if (!awaitCondition(
+        () -> parts.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
+      log.warn("Some sessions that were created during the handover have not reached the leader.");
+    }
+  }
+
+  /**
+   * Polls the condition on the watch thread and returns whether it became true before the timeout.
+   */
+  private boolean awaitCondition(BooleanSupplier condition, Duration timeout) {
+    CompletableFuture<Void> met = new CompletableFuture<>();
+    Runnable check =
+        () -> {
+          if (!met.isDone() && condition.getAsBoolean()) {
+            met.complete(null);
+          }
+        };
+    parts.threads.watch().scheduleRepeating(POLL, check);
+    return await(met, timeout);
+  }
+
+  private boolean isLeader() {
+    return parts.raft.status().role() == Role.LEADER;
+  }
+
+  /** Closes all components except the Raft log. */
+  public void closeComponents() {
+    parts.proposer.close();
+    parts.writes.close();
+    parts.diffs.close();
+    closeFeeds();
+    resetTrackFile();
+    parts.threads.close();
+    parts.traffic.close();
+    if (!parts.threads.persistence().awaitTermination(STEP_TIMEOUT)) {
+      log.warn(
+          "Releasing the data directory during shutdown although a write to it is still in"
+              + " progress.");
+    }
+    parts.directory.close();
+  }
+
+  private void closeFeeds() {
+    CompletableFuture<Void> closed = new CompletableFuture<>();
+    parts
+        .threads
+        .node()
+        .execute(
+            () -> {
+              parts.promotion.close();
+              var unused = parts.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
+            });
+    if (!await(closed, FEED_CLOSE_TIMEOUT)) {
+      log.warn("Replication of some farms or kernel tables did not stop cleanly during shutdown.");
+    }
+  }
+
+  /**
+   * Writes the track file's final value. Uses the file's own thread, which may be in the middle of
+   * a write or blocked on the disk.
+   */
+  private void resetTrackFile() {
+    CompletableFuture<Void> fileReset = new CompletableFuture<>();
+    parts
+        .threads
+        .track()
+        .execute(
+            () -> {
+              parts.track.close();
+              parts.stallWatch.close();
+              fileReset.complete(null);
+            });
+    if (!await(fileReset, STEP_TIMEOUT)) {
+      log.warn(
+          "The track file could not be reset before shutdown, so keepalived may see an outdated"
+              + " value.");
+    }
+  }
+
+  private static boolean await(CompletableFuture<Void> done, Duration timeout) {
+    try {
+      done.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    } catch (ExecutionException | TimeoutException e) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,492 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.NodeStatus.MemberDetails;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Bytes;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * This member's view of the cluster members, based on their latest status messages. Lag is measured
+ * against the local commit index at the time a message may have been sent, and is capped by a
+ * history of {@value #SAMPLES} samples. Thread-safe.
+ */
+public final class ClusterMemberView {
+  /**
+   * A member that lags by more than this many log entries, or by more than {@link #MAX_LAG_MS},
+   * raises a warning.
+   */
+  static final long MAX_LAG_ENTRIES = 1_000;
+
+  static final long MAX_LAG_MS = 5_000;
+
+  private static final int SAMPLES = 128;
+
+  /**
+   * How long a former leader's reachability is distrusted. A crashed leader appears reachable for
+   * 1.5 s, which is longer than an election takes.
+   */
+  private static final Duration RECENT_LEADER_WINDOW = Duration.ofSeconds(2);
+
+  private final ReplicatedLog raft;
+  private final String self;
+  private final Duration statusMaxAge;
+  private final Duration clockLimit;
+  private final Deque<CommitSample> samples = new ArrayDeque<>();
+  private @Nullable String lastLeader;
+  private long ledNanos;
+
+  /** The commit index at one point in time. */
+  private record CommitSample(long atNanos, long index) {}
+
+  /** A Raft member and its latest status message, which is null if none was received. */
+  public record MemberInfo(LogMember member, @Nullable MemberStatusMessage notice) {
+
+    private static final MemberReadiness NOT_REPORTED =
+        MemberReadiness.of(
+            Map.of(
+                MemberReadiness.DAEMON,
+                Readiness.catchingUp(
+                    "the member has not reported its state yet", 0, Duration.ZERO)));
+
+    static MemberInfo of(LogMember member) {
+      return new MemberInfo(member, MemberStatusCodec.decode(member.notice()));
+    }
+
+    public String name() {
+      return member.name();
+    }
+
+    /** Returns what the member last reported, even if it is unreachable now. */
+    public MemberReadiness readiness() {
+      return notice == null ? NOT_REPORTED : notice.readiness();
+    }
+
+    public boolean holdsVip() {
+      return notice != null && notice.holdsVip();
+    }
+
+    MemberDetails details(@Nullable Duration sinceLastContact, Instant now) {
+      return new MemberDetails(
+          name(),
+          member.reachable() && holdsVip(),
+          sinceLastContact,
+          notice == null ? null : notice.release(),
+          uptime(now));
+    }
+
+    /** Returns the member's uptime, corrected for its clock offset, or null if unknown. */
+    private @Nullable Duration uptime(Instant now) {
+      ClockOffset clock = member.clock();
+      if (notice == null || clock == null || !member.reachable()) {
+        return null;
+      }
+      long itsNowMs = now.plus(clock.ahead()).toEpochMilli();
+      return Duration.ofMillis(Math.max(0, itsNowMs - notice.startedMs()));
+    }
+
+    FarmHealth health() {
+      return notice == null ? FarmHealth.GOOD : notice.health();
+    }
+  }
+
+  /**
+   * @param clockLimit a larger clock offset of a member raises a warning
+   */
+  public ClusterMemberView(
+      ReplicatedLog raft, String self, Duration statusMaxAge, Duration clockLimit) {
+    this.raft = raft;
+    this.self = self;
+    this.statusMaxAge = statusMaxAge;
+    this.clockLimit = clockLimit;
+  }
+
+  /** Records the current commit index and leader. Call several times a second. */
+  public synchronized void recordCommitSample(LogStatus status) {
+    if (samples.size() == SAMPLES) {
+      samples.removeFirst();
+    }
+    long now = System.nanoTime();
+    samples.addLast(new CommitSample(now, status.commitIndex()));
+    if (status.leader() != null && !status.leader().equals(self)) {
+      lastLeader = status.leader();
+      ledNanos = now;
+    }
+  }
+
+  /**
+   * Returns whether the member was the leader within the last two seconds. Such a member may have
+   * crashed and still appear reachable.
+   */
+  synchronized boolean wasRecentlyLeader(String member) {
+    return member.equals(lastLeader)
+        && System.nanoTime() - ledNanos < RECENT_LEADER_WINDOW.toNanos();
+  }
+
+  /** Returns all members, including this one, with their latest status messages. */
+  public List<MemberInfo> listMembers() {
+    return raft.members().stream().map(MemberInfo::of).toList();
+  }
+
+  /** Returns the member of that name, if there is one. */
+  public Optional<MemberInfo> find(@Nullable String name) {
+    return raft.members().stream()
+        .filter(member -> member.name().equals(name))
+        .findFirst()
+        .map(MemberInfo::of);
+  }
+
+  /**
+   * Returns the status of all members for display.
+   *
+   * @param own this member's promotion state
+   * @param ownReadiness this member's readiness, which is newer than its published status message
+   */
+  public List<NodeStatus.MemberStatus> status(
+      LogStatus status, NodeState own, MemberReadiness ownReadiness) {
+    List<MemberInfo> all = listMembers();
+    Map<String, MemberReadiness> readiness = readiness(all, ownReadiness);
+    return all.stream()
+        .map(known -> status(known, status, own, readiness.get(known.name())))
+        .toList();
+  }
+
+  /** Returns the details of all members, ordered by name. */
+  public List<MemberDetails> details() {
+    Instant now = Instant.now();
+    return listMembers().stream()
+        .map(known -> known.details(raft.sinceLastContact(known.name()), now))
+        .toList();
+  }
+
+  /** Returns the readiness of each reachable member, as operators see it. */
+  public Map<String, MemberReadiness> readiness(MemberReadiness own) {
+    return readiness(listMembers(), own);
+  }
+
+  private Map<String, MemberReadiness> readiness(List<MemberInfo> all, MemberReadiness own) {
+    boolean allReachable = all.stream().allMatch(known -> known.member().reachable());
+    Map<String, MemberReadiness> readiness = new TreeMap<>();
+    for (MemberInfo known : all) {
+      if (known.name().equals(self) || known.member().reachable()) {
+        MemberReadiness its = known.name().equals(self) ? own : withLag(known);
+        // Hide other members' connectivity problems if an unreachable member, or this member's own
+        // connectivity problem, already explains them.
+        boolean explained = !allReachable || (isCutOff(own) && !known.name().equals(self));
+        boolean repeats = explained && isCutOff(its);
+        readiness.put(known.name(), repeats ? its.without(MemberReadiness.CLUSTER) : its);
+      }
+    }
+    return readiness;
+  }
+
+  private static boolean isCutOff(MemberReadiness member) {
+    return member.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
+  }
+
+  /**
+   * Returns a member's readiness plus its replication lag, which the member cannot measure itself.
+   */
+  private MemberReadiness withLag(MemberInfo known) {
+    MemberReadiness its = known.readiness();
+    MemberStatusMessage notice = known.notice();
+    if (notice == null || !its.reported() || known.member().witness()) {
+      return its;
+    }
+    long lagMs = lagMs(notice.appliedIndex(), statusMaxAge);
+    if (lagMs <= Readiness.MAX_DELAY.toMillis()) {
+      return its;
+    }
+    Readiness late =
+        Readiness.catchingUp(
+            "the member applies the Raft log " + lagMs + " ms later than the leader does",
+            0,
+            Duration.ofMillis(lagMs));
+    return its.with(MemberReadiness.DAEMON, its.get(MemberReadiness.DAEMON).worseOf(late));
+  }
+
+  /** Returns whether another member is ready for a subject, or is catching up on it. */
+  public boolean isEnabledElsewhere(String subject) {
+    return listMembers().stream()
+        .filter(known -> !known.name().equals(self))
+        .map(known -> known.readiness().subjects().get(subject))
+        .anyMatch(its -> its != null && its.state() != Readiness.State.NOT_READY);
+  }
+
+  /**
+   * Returns a member whose setup makes an {@linkplain io.ssyncd.node.Endpoint#optionalParts
+   * optional part} mandatory here. That is the leader if it has the part, or any other balancer if
+   * all reachable ones have it. An extra part on one of two standbys therefore does not depose the
+   * leader.
+   */
+  public Optional<String> findReferenceMember(String part) {
+    List<MemberInfo> others =
+        listMembers().stream()
+            .filter(known -> !known.name().equals(self))
+            .filter(known -> known.member().reachable() && !known.member().witness())
+            .toList();
+    List<String> having =
+        others.stream()
+            .filter(known -> known.notice() != null && known.notice().parts().contains(part))
+            .map(MemberInfo::name)
+            .toList();
+    String leader = raft.status().leader();
+    return having.stream()
+        .filter(name -> having.size() == others.size() || name.equals(leader))
+        .findFirst();
+  }
+
+  boolean isBehind(MemberInfo known, LogStatus status) {
+    return exceedsLagLimit(status(known, status, null, null));
+  }
+
+  private NodeStatus.MemberStatus status(
+      MemberInfo known,
+      LogStatus status,
+      @Nullable NodeState own,
+      @Nullable MemberReadiness readiness) {
+    LogMember member = known.member();
+    boolean mine = member.name().equals(self);
+    Long applied = null;
+    Long lagEntries = null;
+    Long lagMs = null;
+    if (mine) {
+      applied = status.appliedIndex();
+      lagEntries = Math.max(0, status.commitIndex() - status.appliedIndex());
+      lagMs = lagMs(status.appliedIndex(), Duration.ZERO);
+    } else if (known.notice() != null) {
+      applied = known.notice().appliedIndex();
+      lagEntries = Math.max(0, committedBefore(statusMaxAge) - applied);
+      lagMs = lagMs(applied, statusMaxAge);
+    }
+    return new NodeStatus.MemberStatus(
+        member.name(),
+        member.address(),
+        member.witness(),
+        member.voter(),
+        mine || member.reachable() ? role(member) : null,
+        member.reachable(),
+        applied,
+        lagEntries,
+        lagMs,
+        member.clock() == null ? null : toMillis(member.clock().ahead()),
+        member.clock() == null ? null : toMillis(member.clock().error()),
+        mine ? own : stateOf(known),
+        readiness);
+  }
+
+  private static @Nullable NodeState stateOf(MemberInfo known) {
+    MemberStatusMessage notice = known.notice();
+    return notice == null || !known.member().reachable() ? null : notice.state();
+  }
+
+  /**
+   * Returns the promotion state that a member reports, or null if it is unreachable or has not
+   * reported.
+   */
+  public @Nullable NodeState state(String member) {
+    return listMembers().stream()
+        .filter(known -> known.member().name().equals(member))
+        .map(ClusterMemberView::stateOf)
+        .filter(Objects::nonNull)
+        .findFirst()
+        .orElse(null);
+  }
+
+  /**
+   * Returns the other members that have not confirmed support for a log entry format, including
+   * those that never reported.
+   */
+  List<String> membersNotConfirmingFormat(int formatCode) {
+    return otherMemberNames(
+        known -> known.notice() == null || !known.notice().supportedFormats().contains(formatCode));
+  }
+
+  /**
+   * Returns the other members whose last status message shows that they do not support a log entry
+   * format.
+   */
+  List<String> membersLackingFormat(int formatCode) {
+    return otherMemberNames(
+        known -> known.notice() != null && !known.notice().supportedFormats().contains(formatCode));
+  }
+
+  private List<String> otherMemberNames(Predicate<MemberInfo> which) {
+    return listMembers().stream()
+        .filter(known -> !known.member().name().equals(self) && which.test(known))
+        .map(known -> known.member().name())
+        .toList();
+  }
+
+  /** Returns the leader's encoded list of backends that operators enabled or disabled, by farm. */
+  public SortedMap<String, Bytes> backendStatesOf(@Nullable String leader) {
+    return listMembers().stream()
+        .filter(known -> known.member().name().equals(leader))
+        .map(MemberInfo::notice)
+        .filter(Objects::nonNull)
+        .findFirst()
+        .map(MemberStatusMessage::maintenance)
+        .orElseGet(Collections::emptySortedMap);
+  }
+
+  /** Returns the latest status message of one cluster service from each other member. */
+  public SortedMap<String, Bytes> serviceMessages(int code) {
+    SortedMap<String, Bytes> messages = new TreeMap<>();
+    for (MemberInfo known : listMembers()) {
+      Bytes its = known.notice() == null ? null : known.notice().services().get(code);
+      if (its != null && !known.member().name().equals(self)) {
+        messages.put(known.member().name(), its);
+      }
+    }
+    return messages;
+  }
+
+  /** Returns all members in the form that {@link ClusterLink} exposes to cluster services. */
+  public List<ClusterLink.Member> asClusterLinkMembers() {
+    return listMembers().stream()
+        .map(
+            known ->
+                new ClusterLink.Member(
+                    known.member().name(),
+                    known.member().name().equals(self),
+                    known.member().witness(),
+                    known.member().reachable(),
+                    known.holdsVip()))
+        .toList();
+  }
+
+  public static String role(LogMember member) {
+    return roleName(member.role(), member.witness());
+  }
+
+  /** Returns the role as the status shows it. A witness that leads is shown as the leader. */
+  public static String roleName(Role role, boolean witness) {
+    if (witness && role != Role.LEADER) {
+      return "witness";
+    }
+    return switch (role) {
+      case LEADER -> "leader";
+      case FOLLOWER -> "follower";
+      case CANDIDATE, INACTIVE -> "candidate";
+    };
+  }
+
+  static double toMillis(Duration time) {
+    return time.toNanos() / 1e6;
+  }
+
+  private synchronized long committedBefore(Duration age) {
+    long then = System.nanoTime() - age.toNanos();
+    long index = 0;
+    for (CommitSample sample : samples) {
+      if (sample.atNanos() - then <= 0) {
+        index = sample.index();
+      }
+    }
+    return index;
+  }
+
+  /**
+   * Returns the age of the oldest committed entry after index {@code applied}, minus the allowed
+   * reporting delay.
+   */
+  private synchronized long lagMs(long applied, Duration allowed) {
+    long now = System.nanoTime();
+    for (CommitSample sample : samples) {
+      if (sample.index() > applied) {
+        return Math.max(0, (now - sample.atNanos() - allowed.toNanos()) / 1_000_000);
+      }
+    }
+    return 0;
+  }
+
+  /** Returns whether every member is reachable and has no replication lag. */
+  public static boolean areAllInSync(List<NodeStatus.MemberStatus> members) {
+    return members.stream()
+        .allMatch(
+            member ->
+                member.reachable() && member.lagEntries() != null && member.lagEntries() == 0);
+  }
+
+  public static boolean isMajorityReachable(List<NodeStatus.MemberStatus> members) {
+    List<NodeStatus.MemberStatus> voters =
+        members.stream().filter(NodeStatus.MemberStatus::voter).toList();
+    long answer = voters.stream().filter(NodeStatus.MemberStatus::reachable).count();
+    return answer > voters.size() / 2;
+  }
+
+  /**
+   * Returns whether another eligible member served clients without a quorum and may have
+   * unreplicated sessions.
+   */
+  public boolean hasAnyServedWithoutQuorum() {
+    return listMembers().stream()
+        .anyMatch(
+            known ->
+                couldLeadInstead(known)
+                    && known.notice() != null
+                    && known.notice().servedWithoutQuorum());
+  }
+
+  /**
+   * Returns the other balancers that have sent no status message since this daemon started, and so
+   * may be serving clients unnoticed.
+   */
+  public List<String> balancersNeverContacted() {
+    return listMembers().stream()
+        .filter(known -> known.notice() == null && !known.member().witness())
+        .map(known -> known.member().name())
+        .filter(name -> !name.equals(self))
+        .toList();
+  }
+
+  /**
+   * Returns whether a member is another reachable voter that is neither a witness nor in
+   * maintenance mode.
+   */
+  boolean couldLeadInstead(MemberInfo known) {
+    LogMember member = known.member();
+    return !member.name().equals(self)
+        && !member.witness()
+        && member.voter()
+        && member.reachable()
+        && !known.readiness().isInMaintenance();
+  }
+
+  /** Returns whether the member last reported that it is in maintenance mode. */
+  public boolean isInMaintenanceMode(String member) {
+    return find(member).filter(known -> known.readiness().isInMaintenance()).isPresent();
+  }
+
+  /** Returns the warnings about cluster members, such as unreachable, lagging or not ready. */
+  public List<Warning> warnings(List<NodeStatus.MemberStatus> members) {
+    return new MemberWarnings(self, clockLimit, raft::failure, listMembers()).collect(members);
+  }
+
+  static boolean exceedsLagLimit(NodeStatus.MemberStatus member) {
+    Long entries = member.lagEntries();
+    Long ms = member.lagMs();
+    return entries != null && entries > MAX_LAG_ENTRIES || ms != null && ms > MAX_LAG_MS;
+  }
+}

@@ -1,0 +1,224 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.DigestReport;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.MarkedScopes;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableMark;
+import java.time.Duration;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks that all members have the same replicated state. A marker entry in the Raft log makes each
+ * member compute its digest at that index and publish it in its status message. The leader proposes
+ * a marker periodically while the state changes, and an operator can request one through any
+ * member. {@link #tick} runs on the node thread; the other methods are thread-safe.
+ */
+public final class DigestChecker {
+  private static final Logger log = LoggerFactory.getLogger(DigestChecker.class);
+
+  private final Proposer proposer;
+  private final SessionTable table;
+  private final ClusterMemberView members;
+  private final NodeLoop loop;
+  private final NodeTuning tuning;
+  private final Duration interval;
+  private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
+  private long markedNanos = System.nanoTime();
+  private boolean proposing;
+
+  /**
+   * @param interval how often the leader starts a comparison while the replicated state changes
+   */
+  public DigestChecker(
+      Proposer proposer,
+      SessionTable table,
+      ClusterMemberView members,
+      NodeLoop loop,
+      NodeTuning tuning,
+      Duration interval) {
+    this.proposer = proposer;
+    this.table = table;
+    this.members = members;
+    this.loop = loop;
+    this.tuning = tuning;
+    this.interval = interval;
+  }
+
+  /** Returns this member's digest at the newest marker entry, or null if there is none. */
+  public MemberStatusMessage.@Nullable StateDigest ownDigest() {
+    List<TableMark> marks = table.marks();
+    if (marks.isEmpty()) {
+      return null;
+    }
+    TableMark newest = marks.get(marks.size() - 1);
+    // Per-farm digests may be unavailable, because the marker came from a snapshot or a newer
+    // marker has just been applied.
+    SortedMap<Scope, MarkedScopes.Marked> scopes =
+        table
+            .marked()
+            .filter(found -> found.index() == newest.index())
+            .map(MarkedScopes::scopes)
+            .orElse(null);
+    return new MemberStatusMessage.StateDigest(
+        newest.index(), newest.digest(), scopes != null, scopes == null ? new TreeMap<>() : scopes);
+  }
+
+  /** Returns the comparison of the digests that the members last reported. */
+  public DigestReport latestReport() {
+    return latestReport;
+  }
+
+  private DigestReport report(long minIndex) {
+    return DigestComparison.of(
+        members.listMembers().stream()
+            .map(
+                known ->
+                    new DigestComparison.ReportedDigest(
+                        known.member().name(),
+                        known.member().reachable(),
+                        known.member().role() == Role.LEADER,
+                        known.notice() == null ? null : known.notice().stateDigest()))
+            .toList(),
+        minIndex);
+  }
+
+  public static @Nullable Warning warning(DigestReport report) {
+    return report.differs()
+        ? WarningCatalogue.DIGEST_DIFFERS.with(
+            "The replicated state differs between members at log index "
+                + report.index()
+                + ": "
+                + DigestComparison.describeDifference(report)
+                + ".")
+        : null;
+  }
+
+  /**
+   * Updates the comparison and, on the leader, proposes a marker entry when one is due. Call
+   * several times a second.
+   */
+  public void tick(boolean leads) {
+    DigestReport report = refreshReport();
+    boolean due = System.nanoTime() - markedNanos >= interval.toNanos();
+    if (!leads || !due || proposing || !(hasChangedSinceLastMark() || report.differs())) {
+      return;
+    }
+    markedNanos = System.nanoTime();
+    proposing = true;
+    var unused =
+        proposeMark()
+            .whenComplete(
+                (index, error) ->
+                    loop.execute(
+                        () -> {
+                          proposing = false;
+                          if (error != null) {
+                            log.debug(
+                                "The periodic digest comparison could not start: {}",
+                                error.toString());
+                          }
+                        }));
+  }
+
+  /**
+   * Updates the comparison. A detected difference is kept until the diverged members are compared
+   * again, because members briefly report different indexes after each marker entry.
+   */
+  private DigestReport refreshReport() {
+    DigestReport before = latestReport;
+    DigestReport now = report(0);
+    boolean settled =
+        now.members().stream()
+            .filter(member -> DigestComparison.hasDiverged(before, member.name()))
+            .noneMatch(member -> member.result() == DigestReport.Result.BEHIND);
+    if (now.differs() || settled) {
+      latestReport = now;
+    }
+    if (now.differs() && !before.differs()) {
+      log.error(
+          "The replicated state differs between members at log index {}: {}. Run ssyncdctl diff to"
+              + " list the records.",
+          now.index(),
+          DigestComparison.describeDifference(now));
+    } else if (before.differs() && !latestReport.differs()) {
+      log.info(
+          "The replicated state is identical on the compared members at log index {}.",
+          now.index());
+    }
+    return latestReport;
+  }
+
+  private boolean hasChangedSinceLastMark() {
+    List<TableMark> marks = table.marks();
+    return marks.isEmpty() || !marks.get(marks.size() - 1).digest().equals(table.digest());
+  }
+
+  /** Proposes a marker entry and returns its log index. */
+  private CompletableFuture<Long> proposeMark() {
+    return proposer
+        .propose(EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), tuning.commandTimeout())
+        .thenApply(Committed::index);
+  }
+
+  /**
+   * Commits a marker entry and waits for every reachable member to report its digest at that index.
+   *
+   * @return the comparison, possibly without members that did not report in time; the future fails
+   *     with {@link LogUnavailableException} if the entry cannot be committed
+   */
+  public CompletableFuture<DigestReport> compare() {
+    long until = System.nanoTime() + tuning.commandTimeout().toNanos();
+    CompletableFuture<DigestReport> done = new CompletableFuture<>();
+    var unused =
+        proposeMark()
+            .whenComplete(
+                (index, error) -> {
+                  if (error != null) {
+                    done.completeExceptionally(unavailable(FailureCause.unwrap(error)));
+                  } else {
+                    loop.execute(() -> awaitReports(index, until, done));
+                  }
+                });
+    return done;
+  }
+
+  private static LogUnavailableException unavailable(Throwable cause) {
+    return cause instanceof LogUnavailableException known
+        ? known
+        : new LogUnavailableException(
+            "The digest request could not be committed to the Raft log: "
+                + FailureCause.messageOf(cause),
+            cause);
+  }
+
+  private void awaitReports(long index, long untilNanos, CompletableFuture<DigestReport> done) {
+    DigestReport report = report(index);
+    if (!DigestComparison.isIncomplete(report, index) || System.nanoTime() - untilNanos >= 0) {
+      done.complete(report);
+    } else {
+      var unused =
+          loop.schedule(
+              tuning.memberStatusInterval().dividedBy(4),
+              () -> awaitReports(index, untilNanos, done));
+    }
+  }
+}

@@ -1,0 +1,323 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.MarkedScopes;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Encodes and decodes a {@link MemberStatusMessage}: a version byte, then fields of a tag (u8), a
+ * length (u16) and a body. Unknown fields are skipped and missing ones get empty values, so
+ * different releases are compatible. Numbers are big-endian and names are UTF-8.
+ */
+public final class MemberStatusCodec {
+  private static final byte VERSION = 1;
+  private static final int APPLIED = 1;
+  private static final int STATE = 2;
+  private static final int HOLDS_VIP = 3;
+  private static final int STARTED = 4;
+  private static final int FARM_PROBLEM = 6;
+  private static final int MARK = 7;
+  private static final int MARKED_SCOPE = 8;
+  private static final int SERVED_ALONE = 9;
+  private static final int PURGED = 10;
+
+  /**
+   * The tag of a farm's configuration digest. An older release used tag 5 for an incompatible
+   * digest, which must not be compared with this one.
+   */
+  private static final int CONFIGURATION = 11;
+
+  /** The tag of the field that lists the supported log entry formats, one byte each. */
+  private static final int SUPPORTED_FORMATS = 12;
+
+  private static final int MAINTENANCE = 13;
+  private static final int SERVICE = 14;
+
+  /**
+   * The tag of the field that {@link ReadinessCodec} encodes. Release 1.0.0 neither sends nor reads
+   * it.
+   */
+  private static final int READINESS = 15;
+
+  /**
+   * The tag of a field that names one optional part of the host's setup. Release 1.0.0 neither
+   * sends nor reads it.
+   */
+  private static final int PART = 16;
+
+  /** The tag of the software version field. Release 1.0.0 neither sends nor reads it. */
+  private static final int RELEASE = 17;
+
+  /**
+   * The maximum total size of the per-farm state digests, which leaves space for the configuration
+   * digests.
+   */
+  private static final int MAX_SCOPE_BYTES = 3 * 1024;
+
+  /** Configuration digests are truncated to this many characters. */
+  private static final int MAX_DIGEST_LENGTH = 64;
+
+  private MemberStatusCodec() {}
+
+  /**
+   * Encodes a status message in at most {@link ReplicatedLog#MAX_NOTICE_BYTES}, omitting fields
+   * that do not fit. Farm problems are written before other per-farm fields, because the choice of
+   * leader depends on them.
+   */
+  public static byte[] encode(MemberStatusMessage notice) {
+    ByteBuffer to = ByteBuffer.allocate(ReplicatedLog.MAX_NOTICE_BYTES);
+    to.put(VERSION);
+    putFieldHeader(to, APPLIED, 8).putLong(notice.appliedIndex());
+    byte[] state = notice.state().name().getBytes(StandardCharsets.UTF_8);
+    putFieldHeader(to, STATE, state.length).put(state);
+    putFieldHeader(to, HOLDS_VIP, 1).put((byte) (notice.holdsVip() ? 1 : 0));
+    putFieldHeader(to, SERVED_ALONE, 1).put((byte) (notice.servedWithoutQuorum() ? 1 : 0));
+    putFieldHeader(to, STARTED, 8).putLong(notice.startedMs());
+    if (notice.purgedIndex() != 0) {
+      putFieldHeader(to, PURGED, 8).putLong(notice.purgedIndex());
+    }
+    if (!notice.supportedFormats().isEmpty()) {
+      putFieldHeader(to, SUPPORTED_FORMATS, notice.supportedFormats().size());
+      notice.supportedFormats().forEach(form -> to.put(form.byteValue()));
+    }
+    notice
+        .services()
+        .forEach(
+            (code, what) -> {
+              what.writeTo(putFieldHeader(to, SERVICE, 1 + what.length()).put(code.byteValue()));
+            });
+    notice.health().problems().forEach((farm, why) -> putProblem(to, farm, why));
+    if (notice.readiness().reported()) {
+      byte[] readiness = ReadinessCodec.encode(notice.readiness());
+      if (to.remaining() >= 3 + readiness.length) {
+        putFieldHeader(to, READINESS, readiness.length).put(readiness);
+      }
+    }
+    if (notice.release() != null) {
+      putNamedField(to, RELEASE, notice.release(), new byte[0]);
+    }
+    notice
+        .maintenance()
+        .forEach((farm, what) -> putNamedField(to, MAINTENANCE, farm, what.toArray()));
+    if (notice.stateDigest() != null) {
+      putStateDigest(to, notice.stateDigest());
+    }
+    notice
+        .configurations()
+        .forEach((farm, digest) -> putNamedField(to, CONFIGURATION, farm, truncateDigest(digest)));
+    notice.parts().forEach(part -> putNamedField(to, PART, part, new byte[0]));
+    byte[] bytes = new byte[to.position()];
+    to.flip().get(bytes);
+    return bytes;
+  }
+
+  /** Writes a field with a name and a payload, or nothing if it does not fit. */
+  private static void putNamedField(ByteBuffer to, int tag, String farm, byte[] what) {
+    byte[] name = farm.getBytes(StandardCharsets.UTF_8);
+    int length = 1 + name.length + what.length;
+    if (name.length < 256 && to.remaining() >= 3 + length) {
+      putFieldHeader(to, tag, length).put((byte) name.length).put(name).put(what);
+    }
+  }
+
+  private static void putProblem(ByteBuffer to, String farm, FarmHealth.Problem why) {
+    byte[] name = farm.getBytes(StandardCharsets.UTF_8);
+    if (to.remaining() >= 3 + 1 + name.length) {
+      putFieldHeader(to, FARM_PROBLEM, 1 + name.length).put((byte) why.ordinal()).put(name);
+    }
+  }
+
+  private static void putStateDigest(ByteBuffer to, MemberStatusMessage.StateDigest mark) {
+    if (to.remaining() < 3 + 17) {
+      return;
+    }
+    ByteBuffer body =
+        putFieldHeader(to, MARK, 17).putLong(mark.index()).putLong(digest(mark.digest()));
+    int whole = body.position();
+    body.put((byte) (mark.scopesComplete() ? 1 : 0));
+    int end = Math.min(to.position() + MAX_SCOPE_BYTES, to.capacity());
+    for (Map.Entry<Scope, MarkedScopes.Marked> each : mark.scopes().entrySet()) {
+      byte[] name = each.getKey().name().getBytes(StandardCharsets.UTF_8);
+      int length = 1 + 8 + 8 + name.length;
+      if (to.position() + 3 + length > end) {
+        to.put(whole, (byte) 0);
+        return;
+      }
+      putFieldHeader(to, MARKED_SCOPE, length)
+          .put((byte) each.getKey().kind().code())
+          .putLong(each.getValue().records())
+          .putLong(digest(each.getValue().digest()))
+          .put(name);
+    }
+  }
+
+  private static long digest(String text) {
+    return Long.parseUnsignedLong(text, 16);
+  }
+
+  private static String digest(long value) {
+    return HexFormat.of().toHexDigits(value);
+  }
+
+  private static byte[] truncateDigest(String digest) {
+    String part =
+        digest.length() > MAX_DIGEST_LENGTH ? digest.substring(0, MAX_DIGEST_LENGTH) : digest;
+    return part.getBytes(StandardCharsets.UTF_8);
+  }
+
+  private static ByteBuffer putFieldHeader(ByteBuffer to, int tag, int length) {
+    return to.put((byte) tag).putShort((short) length);
+  }
+
+  /**
+   * Decodes a status message. Returns null if the bytes are missing, malformed or of another
+   * version.
+   */
+  public static @Nullable MemberStatusMessage decode(byte @Nullable [] bytes) {
+    if (bytes == null || bytes.length == 0 || bytes[0] != VERSION) {
+      return null;
+    }
+    try {
+      return read(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+    } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
+      return null;
+    }
+  }
+
+  private static MemberStatusMessage read(ByteBuffer from) {
+    long applied = 0;
+    NodeState state = NodeState.FOLLOWER;
+    boolean holdsVip = false;
+    boolean servedAlone = false;
+    long started = 0;
+    long purged = 0;
+    SortedMap<String, FarmHealth.Problem> problems = new TreeMap<>();
+    SortedMap<String, String> configurations = new TreeMap<>();
+    SortedMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
+    MemberStatusMessage.StateDigest mark = null;
+    SortedSet<Integer> reads = new TreeSet<>();
+    SortedMap<String, Bytes> maintenance = new TreeMap<>();
+    SortedMap<Integer, Bytes> services = new TreeMap<>();
+    MemberReadiness readiness = null;
+    SortedSet<String> parts = new TreeSet<>();
+    String release = null;
+    while (from.hasRemaining()) {
+      int tag = from.get() & 0xff;
+      int length = from.getShort() & 0xffff;
+      if (length > from.remaining()) {
+        throw new BufferUnderflowException();
+      }
+      ByteBuffer body = from.slice(from.position(), length);
+      from.position(from.position() + length);
+      switch (tag) {
+        case APPLIED -> applied = body.getLong();
+        case STATE -> state = parseState(readText(body));
+        case HOLDS_VIP -> holdsVip = body.get() != 0;
+        case SERVED_ALONE -> servedAlone = body.get() != 0;
+        case STARTED -> started = body.getLong();
+        case PURGED -> purged = body.getLong();
+        case FARM_PROBLEM -> {
+          FarmHealth.Problem why = decodeProblem(body.get());
+          problems.put(readText(body), why);
+        }
+        case CONFIGURATION -> configurations.put(readName(body), readText(body));
+        case MAINTENANCE -> maintenance.put(readName(body), Bytes.read(body, body.remaining()));
+        case MARK ->
+            mark =
+                new MemberStatusMessage.StateDigest(
+                    body.getLong(), digest(body.getLong()), body.get() != 0, scopes);
+        case MARKED_SCOPE -> readScopeDigest(body, scopes);
+        case SUPPORTED_FORMATS -> {
+          while (body.hasRemaining()) {
+            reads.add(body.get() & 0xff);
+          }
+        }
+        case SERVICE -> services.put(body.get() & 0xff, Bytes.read(body, body.remaining()));
+        case READINESS -> readiness = ReadinessCodec.decode(body);
+        case PART -> parts.add(readName(body));
+        case RELEASE -> release = readName(body);
+        default -> {
+          // Skip unknown fields, which a newer release may send.
+        }
+      }
+    }
+    if (mark != null) {
+      mark =
+          new MemberStatusMessage.StateDigest(
+              mark.index(), mark.digest(), mark.scopesComplete(), scopes);
+    }
+    FarmHealth health = new FarmHealth(problems);
+    return new MemberStatusMessage(
+        applied,
+        state,
+        holdsVip,
+        servedAlone,
+        started,
+        health,
+        configurations,
+        purged,
+        mark,
+        reads,
+        maintenance,
+        services,
+        readiness == null ? health.toReadiness() : readiness,
+        parts,
+        release);
+  }
+
+  /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */
+  private static void readScopeDigest(
+      ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
+    int code = body.get();
+    var marked = new MarkedScopes.Marked(body.getLong(), digest(body.getLong()));
+    for (Kind kind : Kind.values()) {
+      if (kind.code() == code) {
+        scopes.put(new Scope(kind, readText(body)), marked);
+      }
+    }
+  }
+
+  /** Parses a promotion state, treating an unknown name as FOLLOWER. */
+  private static NodeState parseState(String name) {
+    for (NodeState state : NodeState.values()) {
+      if (state.name().equals(name)) {
+        return state;
+      }
+    }
+    return NodeState.FOLLOWER;
+  }
+
+  /** Decodes a farm problem, treating an unknown code as an unreachable proxy. */
+  private static FarmHealth.Problem decodeProblem(byte ordinal) {
+    FarmHealth.Problem[] known = FarmHealth.Problem.values();
+    return ordinal >= 0 && ordinal < known.length ? known[ordinal] : FarmHealth.Problem.AWAY;
+  }
+
+  /**
+   * Reads the length-prefixed name at the start of a field, and leaves the buffer at the payload.
+   */
+  private static String readName(ByteBuffer body) {
+    int length = body.get() & 0xff;
+    String name = readText(body.slice(body.position(), length));
+    body.position(body.position() + length);
+    return name;
+  }
+
+  private static String readText(ByteBuffer body) {
+    return StandardCharsets.UTF_8.decode(body.slice()).toString();
+  }
+}

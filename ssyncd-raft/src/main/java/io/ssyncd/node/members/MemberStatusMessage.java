@@ -1,0 +1,117 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.MarkedScopes;
+import java.util.Collections;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The status that a member publishes to the others outside the Raft log.
+ *
+ * @param appliedIndex the last applied log index
+ * @param state the promotion state
+ * @param holdsVip whether the host holds the VIP
+ * @param servedWithoutQuorum whether the member served without a quorum and may have unreplicated
+ *     sessions
+ * @param startedMs when the daemon started, in Unix milliseconds
+ * @param health the member's problems in the format of release 1.0.0
+ * @param configurations the digest of each farm's configuration
+ * @param purgedIndex the last log index of the newest purge whose records are gone from the
+ *     member's disk; 0 if none
+ * @param stateDigest the digest of the replicated state at the newest marker entry; null before the
+ *     first
+ * @param supportedFormats the supported log entry formats beyond those of the first release; see
+ *     {@link UpgradeGate}
+ * @param maintenance the backends that operators enabled or disabled, by farm; see {@link
+ *     Endpoint#maintenance}
+ * @param services the status messages of the cluster services, by service code
+ * @param readiness what a failover to the member would cost
+ * @param parts the {@linkplain Endpoint#optionalParts optional parts} that the host has
+ * @param release the software version, such as {@code 1.1.0}; null if not reported
+ */
+public record MemberStatusMessage(
+    long appliedIndex,
+    NodeState state,
+    boolean holdsVip,
+    boolean servedWithoutQuorum,
+    long startedMs,
+    FarmHealth health,
+    SortedMap<String, String> configurations,
+    long purgedIndex,
+    @Nullable StateDigest stateDigest,
+    Set<Integer> supportedFormats,
+    SortedMap<String, Bytes> maintenance,
+    SortedMap<Integer, Bytes> services,
+    MemberReadiness readiness,
+    Set<String> parts,
+    @Nullable String release) {
+
+  /**
+   * Creates the status message of a 1.0.0 member, whose readiness is derived from {@code health}.
+   */
+  public MemberStatusMessage(
+      long appliedIndex,
+      NodeState state,
+      boolean holdsVip,
+      boolean servedWithoutQuorum,
+      long startedMs,
+      FarmHealth health,
+      SortedMap<String, String> configurations,
+      long purgedIndex,
+      @Nullable StateDigest stateDigest,
+      Set<Integer> supportedFormats,
+      SortedMap<String, Bytes> maintenance,
+      SortedMap<Integer, Bytes> services) {
+    this(
+        appliedIndex,
+        state,
+        holdsVip,
+        servedWithoutQuorum,
+        startedMs,
+        health,
+        configurations,
+        purgedIndex,
+        stateDigest,
+        supportedFormats,
+        maintenance,
+        services,
+        health.toReadiness(),
+        Set.of(),
+        null);
+  }
+
+  public MemberStatusMessage {
+    supportedFormats = Collections.unmodifiableSet(new TreeSet<>(supportedFormats));
+    parts = Collections.unmodifiableSet(new TreeSet<>(parts));
+    services = Collections.unmodifiableSortedMap(new TreeMap<>(services));
+    maintenance = Collections.unmodifiableSortedMap(new TreeMap<>(maintenance));
+    configurations = Collections.unmodifiableSortedMap(new TreeMap<>(configurations));
+  }
+
+  /**
+   * The checksums of a member's replicated state at a marker entry.
+   *
+   * @param index the marker's log index
+   * @param digest the digest of the whole state
+   * @param scopesComplete whether {@code scopes} lists every non-empty farm, table and map
+   * @param scopes the record count and digest per farm, table or map, as far as they are known and
+   *     fit into the message
+   */
+  public record StateDigest(
+      long index,
+      String digest,
+      boolean scopesComplete,
+      SortedMap<Scope, MarkedScopes.Marked> scopes) {
+    public StateDigest {
+      scopes = Collections.unmodifiableSortedMap(new TreeMap<>(scopes));
+    }
+  }
+}

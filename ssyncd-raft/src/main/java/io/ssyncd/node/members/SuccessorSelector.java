@@ -1,0 +1,114 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.readiness.Ranking;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Chooses the member that should lead instead of this one. Thread-safe. */
+public final class SuccessorSelector {
+
+  private final ClusterMemberView members;
+  private final String self;
+  private final boolean vipFollowsLeader;
+  private final ToLongFunction<String> serviceLag;
+
+  /**
+   * @param vipFollowsLeader false if leadership has to stay with the VIP holder
+   * @param serviceLag returns how far a member is behind in file sets and datasets
+   */
+  public SuccessorSelector(
+      ClusterMemberView members,
+      String self,
+      boolean vipFollowsLeader,
+      ToLongFunction<String> serviceLag) {
+    this.members = members;
+    this.self = self;
+    this.vipFollowsLeader = vipFollowsLeader;
+    this.serviceLag = serviceLag;
+  }
+
+  /**
+   * Returns the best successor among the other reachable balancers that vote and are not in
+   * maintenance mode.
+   */
+  public Optional<String> best() {
+    return candidates().max(preferenceOrder()).map(MemberInfo::name);
+  }
+
+  /**
+   * Returns the ordering that {@link #best} uses, so that the Raft log can choose a successor too.
+   * The better member is greater.
+   */
+  public Comparator<LogMember> successorOrder() {
+    return Comparator.comparing(MemberInfo::of, preferenceOrder());
+  }
+
+  private Comparator<MemberInfo> preferenceOrder() {
+    Comparator<MemberInfo> readiness =
+        Comparator.comparing(MemberInfo::readiness, Ranking.SUCCESSOR_ORDER);
+    Comparator<MemberInfo> vip = Comparator.comparing(MemberInfo::holdsVip);
+    return Comparator.comparing((MemberInfo known) -> !known.readiness().isInMaintenance())
+        .thenComparing(known -> !members.wasRecentlyLeader(known.name()))
+        .thenComparing(
+            vipFollowsLeader ? readiness.thenComparing(vip) : vip.thenComparing(readiness))
+        .thenComparingLong(known -> -serviceLag.applyAsLong(known.name()))
+        .thenComparing(known -> known.notice() == null ? 0 : known.notice().appliedIndex())
+        .thenComparing(MemberInfo::name, Comparator.reverseOrder());
+  }
+
+  /**
+   * Returns the best target for an automatic handover among those with acceptable readiness. The
+   * target must be caught up with the log, and must hold the VIP unless the VIP follows the leader.
+   */
+  public Optional<String> bestWhere(Predicate<MemberReadiness> acceptable, LogStatus status) {
+    return candidates()
+        .filter(known -> known.notice() != null && acceptable.test(known.readiness()))
+        .filter(known -> !members.wasRecentlyLeader(known.name()))
+        .filter(known -> vipFollowsLeader || known.holdsVip())
+        .filter(known -> !members.isBehind(known, status))
+        .max(preferenceOrder())
+        .map(MemberInfo::name);
+  }
+
+  /** Returns whether any member that could lead has an acceptable readiness. */
+  public boolean hasCandidateWhere(Predicate<MemberReadiness> acceptable) {
+    return candidates()
+        .anyMatch(known -> known.notice() != null && acceptable.test(known.readiness()));
+  }
+
+  /**
+   * Returns whether the named member is another member whose outages and session losses are
+   * strictly less severe than this member's.
+   */
+  public boolean losesLess(@Nullable String member, MemberReadiness own) {
+    return !self.equals(member)
+        && members
+            .find(member)
+            .filter(known -> known.notice() != null && Ranking.losesLess(known.readiness(), own))
+            .isPresent();
+  }
+
+  /**
+   * Returns the other member that holds the VIP. If the VIP follows the leader, a holder that is
+   * less ready than this member is left out, because it would hand leadership back.
+   */
+  public Optional<String> vipHolder(MemberReadiness own) {
+    return candidates()
+        .filter(MemberInfo::holdsVip)
+        .filter(known -> !vipFollowsLeader || !Ranking.isBetter(own, known.readiness()))
+        .map(MemberInfo::name)
+        .findFirst();
+  }
+
+  private Stream<MemberInfo> candidates() {
+    return members.listMembers().stream().filter(members::couldLeadInstead);
+  }
+}

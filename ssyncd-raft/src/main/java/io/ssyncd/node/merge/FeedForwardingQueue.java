@@ -1,0 +1,184 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.SourceStandbyController;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Queues the records of one farm or record kind for forwarding to the leader, with timestamps in
+ * this host's clock. A new record is <em>collected</em>. It becomes <em>pending</em> immediately
+ * or, for a proxy, once this host is known to have held the VIP. It stays pending until a leader
+ * acknowledges it. Thread-safe.
+ */
+final class FeedForwardingQueue implements SourceStandbyController.ForwardingQueue {
+  /**
+   * How long a collected session is kept while this member has not yet detected the VIP's arrival.
+   */
+  private static final Duration VIP_DETECTION_TIMEOUT = Duration.ofSeconds(3);
+
+  /**
+   * Sessions used this long after the VIP left are still forwarded, because queued packets are
+   * still served.
+   */
+  private static final Duration VIP_SLACK = Duration.ofMillis(250);
+
+  private static final Logger log = LoggerFactory.getLogger(FeedForwardingQueue.class);
+
+  private final LocalFeed local;
+  private final TableView table;
+  private final BooleanSupplier readsLabels;
+  private final Runnable wake;
+  private final Outbox collected = new Outbox(Outbox.MAX_KEYS);
+  private final Outbox pending = new Outbox(Outbox.MAX_KEYS);
+  private final AtomicLong forwarded = new AtomicLong();
+  private final AtomicLong withoutVip = new AtomicLong();
+  private final AtomicBoolean overflowing = new AtomicBoolean();
+  private volatile boolean forwarding;
+
+  /**
+   * @param table the replicated state with timestamps in this host's clock
+   * @param wake called on the source's thread after each record
+   */
+  FeedForwardingQueue(
+      LocalFeed local, TableView table, BooleanSupplier readsLabels, Runnable wake) {
+    this.local = local;
+    this.table = table;
+    this.readsLabels = readsLabels;
+    this.wake = wake;
+  }
+
+  @Override
+  public void offer(SessionRecord record) {
+    warnIfDropped(collected.put(record));
+    wake.run();
+  }
+
+  @Override
+  public void requeue(SessionRecord record) {
+    warnIfDropped(pending.putIfNewer(record));
+    wake.run();
+  }
+
+  private void warnIfDropped(boolean queued) {
+    if (!queued && overflowing.compareAndSet(false, true)) {
+      log.warn(
+          "{}: The queue of sessions to forward to the leader is full. Further sessions are not"
+              + " replicated until their client sends another request or this member becomes"
+              + " leader.",
+          local.feed());
+    }
+  }
+
+  /**
+   * Marks collected records as pending if they were used while this host held the VIP, and discards
+   * expired or outdated ones.
+   *
+   * @param timeSinceVipLeft the time since this host last held the VIP; zero while it holds it or
+   *     the location is unknown
+   * @return whether records remain that wait for the VIP to be detected
+   */
+  boolean filterCollected(Duration timeSinceVipLeft) {
+    long nowMs = nowMs();
+    // NAT rules also serve clients whose ARP entry still names this host after the VIP has left.
+    // Kernel tables are read only for a short time after that, so all their records count.
+    boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
+    long vipUntilMs =
+        allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();
+    for (SessionRecord record : collected.removeMatching(each -> each.usedMs() <= vipUntilMs)) {
+      SessionRecord held = table.get(record.key());
+      if (held == null) {
+        warnIfDropped(pending.put(record));
+      } else if (record.usedMs() > held.usedMs()) {
+        warnIfDropped(pending.put(record.sameTarget(held) ? record : reconcile(record, held)));
+      }
+    }
+    long limit = VIP_DETECTION_TIMEOUT.toMillis();
+    int discarded =
+        collected.removeMatching(each -> Math.abs(nowMs - each.usedMs()) > limit).size();
+    if (discarded > 0) {
+      withoutVip.addAndGet(discarded);
+      forwarding = false;
+    }
+    return collected.size() > 0;
+  }
+
+  /** Returns the current time in the clock that timestamps this queue's records. */
+  private long nowMs() {
+    HostClock clock = HostClock.system();
+    return local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
+  }
+
+  private SessionRecord reconcile(SessionRecord record, SessionRecord held) {
+    return local.queryEndpoint(end -> end.source().reconcile(record, held), record);
+  }
+
+  Outbox pending() {
+    return pending;
+  }
+
+  /** Records that the leader refused a forwarding request or did not respond. */
+  void onRefused() {
+    forwarding = false;
+  }
+
+  void onAcknowledged(List<SessionRecord> records) {
+    forwarding = true;
+    records.forEach(pending::remove);
+    forwarded.addAndGet(records.size());
+    if (pending.size() == 0) {
+      overflowing.set(false);
+    }
+  }
+
+  @Override
+  public TableView table() {
+    return table;
+  }
+
+  @Override
+  public boolean readsLabels() {
+    return readsLabels.getAsBoolean();
+  }
+
+  @Override
+  public boolean isForwarding() {
+    return forwarding;
+  }
+
+  @Override
+  public int unacknowledgedCount() {
+    return pending.size();
+  }
+
+  @Override
+  public List<Figure> metrics() {
+    return List.of(
+        Figure.counter(
+            "sessions_forwarded",
+            "Sessions that this member forwarded to the leader, and that the leader accepted.",
+            forwarded.get()),
+        Figure.counter(
+            "sessions_without_vip",
+            "Sessions that were not forwarded because the VIP was on another host.",
+            withoutVip.get()));
+  }
+
+  NodeStatus.QueueStatus status() {
+    return new NodeStatus.QueueStatus(
+        "forward " + local.feed(),
+        pending.size(),
+        Outbox.MAX_KEYS,
+        collected.overflows() + pending.overflows());
+  }
+}

@@ -1,0 +1,157 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the pending records of one farm or record kind to the leader. One request is in flight at a
+ * time, and a record stays queued until a leader acknowledges it. Confined to one thread.
+ */
+final class RecordForwarder {
+  /**
+   * The initial retry delay is short, because a new leader accepts records a few milliseconds after
+   * its election.
+   */
+  private static final Duration RETRY = Duration.ofMillis(10);
+
+  private static final Duration RETRY_MAX = Duration.ofSeconds(2);
+  private static final Logger log = LoggerFactory.getLogger(RecordForwarder.class);
+
+  private final String name;
+  private final FeedForwardingQueue queue;
+  private final NodeLoop thread;
+  private final BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender;
+  private final LongSupplier aheadMs;
+  private final Runnable wake;
+  private final Backoff retry = new Backoff(RETRY, RETRY_MAX);
+
+  private @Nullable String leader;
+
+  /** Numbers the requests, so that a late response of an earlier leader is ignored. */
+  private long requestNumber;
+
+  /** Whether a request is in flight or a retry is scheduled. */
+  private boolean busy;
+
+  private boolean failureLogged;
+
+  /**
+   * @param requestSender sends a request to a member, which may be this one
+   * @param aheadMs how far the clock of the replicated records is ahead of this host's
+   * @param wake schedules a call of {@link #send}
+   */
+  RecordForwarder(
+      String name,
+      FeedForwardingQueue queue,
+      NodeLoop thread,
+      BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender,
+      LongSupplier aheadMs,
+      Runnable wake) {
+    this.name = name;
+    this.queue = queue;
+    this.thread = thread;
+    this.requestSender = requestSender;
+    this.aheadMs = aheadMs;
+    this.wake = wake;
+  }
+
+  FeedForwardingQueue queue() {
+    return queue;
+  }
+
+  /**
+   * Sends the next request if one is due. After a leader change, sends immediately instead of
+   * waiting for the previous request to time out.
+   */
+  void send(String to) {
+    if (!to.equals(leader)) {
+      leader = to;
+      requestNumber++;
+      busy = false;
+      failureLogged = false;
+      retry.reset();
+    }
+    if (busy || queue.pending().size() == 0) {
+      return;
+    }
+    BatchBuilder batch = new BatchBuilder();
+    List<SessionRecord> records = fillBatch(batch);
+    if (records.isEmpty()) {
+      return;
+    }
+    busy = true;
+    long number = ++requestNumber;
+    var unused =
+        requestSender
+            .apply(to, MergeCodec.encodeRequest(batch))
+            .whenComplete(
+                (response, error) ->
+                    thread.execute(() -> onResponse(number, records, response, error)));
+  }
+
+  private List<SessionRecord> fillBatch(BatchBuilder batch) {
+    long ahead = aheadMs.getAsLong();
+    List<SessionRecord> taken = new ArrayList<>();
+    for (SessionRecord record : queue.pending().peek(EntryCodec.MAX_MUTATIONS)) {
+      try {
+        if (!batch.add(new Mutation.Put(record.later(ahead)))) {
+          break;
+        }
+        taken.add(record);
+      } catch (IllegalArgumentException e) {
+        queue.pending().remove(record);
+        log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
+      }
+    }
+    return taken;
+  }
+
+  private void onResponse(
+      long number,
+      List<SessionRecord> records,
+      byte @Nullable [] response,
+      @Nullable Throwable error) {
+    if (number != requestNumber) {
+      return;
+    }
+    if (response != null && MergeCodec.isMerged(response)) {
+      queue.onAcknowledged(records);
+      retry.reset();
+      resume(number);
+      return;
+    }
+    queue.onRefused();
+    if (error != null && !failureLogged) {
+      failureLogged = true;
+      log.info(
+          "{}: Leader {} is unreachable or runs a release that cannot merge sessions. {} sessions"
+              + " stay queued for a retry. Cause: {}",
+          name,
+          leader,
+          queue.pending().size(),
+          FailureCause.messageOf(FailureCause.unwrap(error)));
+    }
+    NodeLoop.Timer unused = thread.schedule(retry.next(), () -> resume(number));
+  }
+
+  private void resume(long number) {
+    if (number == requestNumber) {
+      busy = false;
+      wake.run();
+    }
+  }
+}

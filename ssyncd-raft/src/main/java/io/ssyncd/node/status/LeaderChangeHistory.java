@@ -1,0 +1,124 @@
+package io.ssyncd.node.status;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.LeaderChange;
+import io.ssyncd.node.NodeState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the last {@value #MAX_CHANGES} leader changes that this member has observed since the
+ * daemon started. One thread updates the history; any thread may read it.
+ */
+public final class LeaderChangeHistory {
+  static final int MAX_CHANGES = 32;
+
+  private final Duration statusMaxAge;
+  private final Deque<LeaderChange> changes = new ArrayDeque<>();
+  private @Nullable String leader;
+  private @Nullable String lastLeader;
+  private long term;
+  private long atNanos;
+  private @Nullable Long leaderlessNanos;
+
+  /** Whether the leader's reported promotion state is known to come from the current term. */
+  private boolean stateIsFromCurrentTerm;
+
+  private boolean timingPromotion;
+
+  /**
+   * @param statusMaxAge the maximum age of a member's status message
+   */
+  public LeaderChangeHistory(Duration statusMaxAge) {
+    this.statusMaxAge = statusMaxAge;
+  }
+
+  /**
+   * Records a leader change, or the progress of the current leader's promotion.
+   *
+   * @param states returns a member's reported promotion state, or null if unknown
+   */
+  public synchronized void update(LogStatus log, Function<String, @Nullable NodeState> states) {
+    long now = System.nanoTime();
+    String currentLeader = log.leader();
+    if (currentLeader == null) {
+      if (leaderlessNanos == null) {
+        leaderlessNanos = now;
+      }
+      leader = null;
+      return;
+    }
+    NodeState state = states.apply(currentLeader);
+    if (!currentLeader.equals(leader) || log.term() != term) {
+      recordNewLeader(currentLeader, log.term(), now, state);
+    }
+    if (timingPromotion) {
+      recordPromotionTimes(state, now);
+    }
+  }
+
+  private void recordNewLeader(
+      String currentLeader, long inTerm, long now, @Nullable NodeState state) {
+    boolean first = lastLeader == null;
+    long leaderless = leaderlessNanos == null ? 0 : (now - leaderlessNanos) / 1_000_000;
+    add(new LeaderChange(inTerm, lastLeader, currentLeader, Instant.now(), leaderless, null, null));
+    leader = currentLeader;
+    lastLeader = currentLeader;
+    term = inTerm;
+    atNanos = now;
+    leaderlessNanos = null;
+    // If the first leader that this member sees is already serving, the duration of its promotion
+    // is unknown.
+    timingPromotion = !(first && isServing(state));
+    stateIsFromCurrentTerm = !isServing(state);
+  }
+
+  private void recordPromotionTimes(@Nullable NodeState state, long now) {
+    if (!isServing(state)) {
+      stateIsFromCurrentTerm = true;
+      return;
+    }
+    if (!stateIsFromCurrentTerm && now - atNanos < statusMaxAge.toNanos()) {
+      return;
+    }
+    long since = (now - atNanos) / 1_000_000;
+    LeaderChange change = changes.removeLast();
+    Long verified = change.verifiedMs() == null ? (Long) since : change.verifiedMs();
+    boolean ingests = state == NodeState.INGESTING;
+    changes.addLast(
+        new LeaderChange(
+            change.term(),
+            change.from(),
+            change.to(),
+            change.at(),
+            change.leaderlessMs(),
+            verified,
+            ingests ? since : null));
+    timingPromotion = !ingests;
+  }
+
+  private static boolean isServing(@Nullable NodeState state) {
+    return state == NodeState.VERIFIED || state == NodeState.INGESTING;
+  }
+
+  private void add(LeaderChange change) {
+    if (changes.size() == MAX_CHANGES) {
+      changes.removeFirst();
+    }
+    changes.addLast(change);
+  }
+
+  /** Returns the recorded leader changes, newest first. */
+  public synchronized List<LeaderChange> newestFirst() {
+    List<LeaderChange> all = new ArrayList<>(changes);
+    Collections.reverse(all);
+    return all;
+  }
+}

@@ -1,0 +1,171 @@
+package io.ssyncd.node.status;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.admin.PurgeLogCompactor;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.members.DigestChecker;
+import io.ssyncd.node.members.FarmHealth;
+import io.ssyncd.node.members.MemberStatusCodec;
+import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.session.Bytes;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes this member's {@link MemberStatusMessage} when it has changed. It runs on the node's
+ * thread.
+ */
+public final class MemberStatusPublisher {
+  /** The software version from the jar's manifest; null if the class was not loaded from a jar. */
+  private static final @Nullable String RELEASE =
+      MemberStatusPublisher.class.getPackage().getImplementationVersion();
+
+  private final ReplicatedLog raft;
+  private final Supplier<PromotionState.View> promotion;
+  private final LocalFeedRegistry feeds;
+  private final LocalVipMonitor traffic;
+  private final DigestChecker digests;
+  private final UpgradeGate gate;
+  private final ClusterServices services;
+  private final BooleanSupplier uncommitted;
+  private final PurgeLogCompactor purged;
+  private final ReadinessMonitor monitor;
+  private final long startedMs = System.currentTimeMillis();
+  private @Nullable MemberStatusMessage last;
+  private byte[] published = new byte[0];
+
+  public MemberStatusPublisher(
+      ReplicatedLog raft,
+      Supplier<PromotionState.View> promotion,
+      LocalFeedRegistry feeds,
+      LocalVipMonitor traffic,
+      DigestChecker digests,
+      UpgradeGate gate,
+      ClusterServices services,
+      BooleanSupplier uncommitted,
+      PurgeLogCompactor purged,
+      ReadinessMonitor monitor) {
+    this.raft = raft;
+    this.promotion = promotion;
+    this.feeds = feeds;
+    this.traffic = traffic;
+    this.digests = digests;
+    this.gate = gate;
+    this.services = services;
+    this.uncommitted = uncommitted;
+    this.purged = purged;
+    this.monitor = monitor;
+  }
+
+  /** Sends this member's status message to the other members if it has changed. */
+  public void publish() {
+    MemberReadiness readiness = monitor.reported();
+    publish(
+        new MemberStatusMessage(
+            raft.status().appliedIndex(),
+            promotion.get().state(),
+            traffic.vip().holdsVip(),
+            uncommitted.getAsBoolean(),
+            startedMs,
+            FarmHealth.of(readiness),
+            configurationDigests(),
+            purged.compactedIndex(),
+            digests.ownDigest(),
+            gate.supportedFormats(),
+            backendStates(),
+            services.statusMessages(),
+            readiness,
+            optionalParts(),
+            RELEASE));
+  }
+
+  /**
+   * Republishes the last status message, marked as unavailable, while the node thread is stalled.
+   * Thread-safe. The next {@link #publish()} replaces that message.
+   */
+  public synchronized void publishStalled() {
+    MemberStatusMessage notice = last;
+    if (notice == null) {
+      return;
+    }
+    MemberReadiness readiness =
+        notice
+            .readiness()
+            .with(
+                MemberReadiness.DAEMON, Readiness.unavailable("the daemon's main loop is stalled"));
+    publish(
+        new MemberStatusMessage(
+            notice.appliedIndex(),
+            notice.state(),
+            traffic.vip().holdsVip(),
+            notice.servedWithoutQuorum(),
+            startedMs,
+            FarmHealth.of(readiness),
+            notice.configurations(),
+            notice.purgedIndex(),
+            notice.stateDigest(),
+            notice.supportedFormats(),
+            notice.maintenance(),
+            notice.services(),
+            readiness,
+            notice.parts(),
+            RELEASE));
+  }
+
+  private synchronized void publish(MemberStatusMessage notice) {
+    last = notice;
+    byte[] encoded = MemberStatusCodec.encode(notice);
+    if (!Arrays.equals(encoded, published)) {
+      published = encoded;
+      raft.publish(encoded);
+    }
+  }
+
+  private Set<String> optionalParts() {
+    return feeds.all().stream()
+        .flatMap(local -> local.optionalParts().entrySet().stream())
+        .filter(Map.Entry::getValue)
+        .map(Map.Entry::getKey)
+        .collect(Collectors.toSet());
+  }
+
+  private SortedMap<String, String> configurationDigests() {
+    SortedMap<String, String> configurations = new TreeMap<>();
+    for (LocalFeed local : feeds.all()) {
+      if (local.feed().kind().isProxy()) {
+        local
+            .queryEndpoint(Endpoint::configurationDigest, Optional.<String>empty())
+            .ifPresent(digest -> configurations.put(local.feed().name(), digest));
+      }
+    }
+    return configurations;
+  }
+
+  private SortedMap<String, Bytes> backendStates() {
+    SortedMap<String, Bytes> maintenance = new TreeMap<>();
+    for (LocalFeed local : feeds.all()) {
+      if (local.sourceStatus().isIngesting()) {
+        local
+            .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())
+            .ifPresent(what -> maintenance.put(local.feed().name(), what));
+      }
+    }
+    return maintenance;
+  }
+}

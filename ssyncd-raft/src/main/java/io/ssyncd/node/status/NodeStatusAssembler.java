@@ -1,0 +1,291 @@
+package io.ssyncd.node.status;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.DigestReport;
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.feed.SinkState;
+import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.leader.Promotion;
+import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.DigestChecker;
+import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.table.SessionTable;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Assembles a {@link NodeStatus} from the member's components. Thread-safe; never blocks. */
+public final class NodeStatusAssembler {
+  private final NodeConfig config;
+  private final ReplicatedLog raft;
+  private final SessionTable table;
+  private final Promotion promotion;
+  private final LocalFeedRegistry feeds;
+  private final ClusterMemberView members;
+  private final ReadinessMonitor readiness;
+  private final UpgradeGate gate;
+  private final DigestChecker digests;
+  private final TableLimits limits;
+  private final Supplier<NodeStatus.AddressStatus> vipStatus;
+  private final LocalVipMonitor traffic;
+  private final List<Supplier<@Nullable Warning>> warningSources;
+  private final Supplier<Stream<StatusPart>> statusParts;
+  private final Instant since = Instant.now();
+
+  /**
+   * @param vipStatus supplies the status of the VIP and the track file
+   * @param warningSources further sources of warnings
+   * @param statusParts supplies the additional status contributors; the daemon adds some after
+   *     startup
+   */
+  public NodeStatusAssembler(
+      NodeConfig config,
+      ReplicatedLog raft,
+      SessionTable table,
+      Promotion promotion,
+      LocalFeedRegistry feeds,
+      ClusterMemberView members,
+      ReadinessMonitor readiness,
+      UpgradeGate gate,
+      DigestChecker digests,
+      TableLimits limits,
+      Supplier<NodeStatus.AddressStatus> vipStatus,
+      LocalVipMonitor traffic,
+      List<Supplier<@Nullable Warning>> warningSources,
+      Supplier<Stream<StatusPart>> statusParts) {
+    this.config = config;
+    this.raft = raft;
+    this.table = table;
+    this.promotion = promotion;
+    this.feeds = feeds;
+    this.members = members;
+    this.readiness = readiness;
+    this.gate = gate;
+    this.digests = digests;
+    this.limits = limits;
+    this.vipStatus = vipStatus;
+    this.traffic = traffic;
+    this.warningSources = warningSources;
+    this.statusParts = statusParts;
+  }
+
+  public NodeStatus currentStatus() {
+    LogStatus log = raft.status();
+    PromotionState.View view = promotion.view();
+    List<NodeStatus.MemberStatus> all = members.status(log, view.state(), readiness.reported());
+    DigestReport compared = digests.latestReport();
+    return new NodeStatus(
+        config.name(),
+        role(log),
+        view.state(),
+        view.since(),
+        log.leader(),
+        log.term(),
+        table.epoch(),
+        log.quorum(),
+        log.quorum() && ClusterMemberView.areAllInSync(all) && !compared.differs(),
+        log.commitIndex(),
+        log.appliedIndex(),
+        table.digest(),
+        compared,
+        all,
+        vipStatus.get(),
+        table.counts(),
+        feedStatus(),
+        queues(),
+        warnings(log, view, all, compared),
+        gate.membersBlockingUpgrade(view.leads(), System.nanoTime()));
+  }
+
+  private String role(LogStatus log) {
+    return ClusterMemberView.roleName(log.role(), config.witness());
+  }
+
+  /**
+   * Returns the status of the active farms and record kinds, and of configured ones that an
+   * operator has stopped.
+   */
+  private List<NodeStatus.FeedStatus> feedStatus() {
+    List<NodeStatus.FeedStatus> all = new ArrayList<>();
+    SortedSet<Feed> stopped = new TreeSet<>(feeds.configured());
+    for (LocalFeed local : feeds.all()) {
+      all.add(local.status());
+      stopped.remove(local.feed());
+    }
+    stopped.retainAll(table.stoppedFeeds());
+    for (Feed feed : stopped) {
+      all.add(
+          NodeStatus.FeedStatus.ofStopped(
+              feed,
+              new NodeStatus.SinkStatus(
+                  SinkState.IDLE.name(), since, null, List.of(), null, 0, 0)));
+    }
+    return all;
+  }
+
+  private List<NodeStatus.QueueStatus> queues() {
+    List<NodeStatus.QueueStatus> all = new ArrayList<>();
+    for (LocalFeed local : feeds.all()) {
+      FeedCounters counters = local.counters();
+      all.add(
+          new NodeStatus.QueueStatus(
+              "intake " + local.feed(),
+              counters.depth(),
+              FeedIntake.MAX_KEYS,
+              counters.overflows()));
+      all.addAll(local.queryEndpoint(Endpoint::queues, List.of()));
+    }
+    for (Kind kind : kindsToShow()) {
+      all.add(
+          new NodeStatus.QueueStatus(
+              "table " + kind.word(),
+              table.count(kind),
+              limits.maxRecords(kind),
+              limits.rejectedCount(kind)));
+    }
+    statusParts.get().forEach(part -> all.addAll(part.queues()));
+    return all;
+  }
+
+  /**
+   * Returns the record kinds that every release supports, plus any others that are enabled here or
+   * have records.
+   */
+  private List<Kind> kindsToShow() {
+    Set<Kind> live =
+        feeds.all().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
+    return Arrays.stream(Kind.values())
+        .filter(kind -> kind.isReadByAll() || live.contains(kind) || table.count(kind) > 0)
+        .toList();
+  }
+
+  private List<Warning> warnings(
+      LogStatus log,
+      PromotionState.View view,
+      List<NodeStatus.MemberStatus> all,
+      DigestReport compared) {
+    List<Warning> warnings = new ArrayList<>(config.warnings());
+    addTwoVotersWarning(warnings);
+    String outside = raft.outside();
+    if (outside != null) {
+      // A daemon that is not a member gets this warning instead of no-quorum, because restoring a
+      // quorum would not help it.
+      warnings.add(WarningCatalogue.NOT_A_MEMBER.with(outside));
+    } else if (!log.quorum() && log.role() != Role.INACTIVE) {
+      warnings.add(
+          WarningCatalogue.NO_QUORUM.with(
+              describeMissingQuorum(log, all),
+              WarningField.LAST_KNOWN.withValue(log.commitIndex() > 0)));
+    }
+    raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
+    addLatePromotionWarning(view, warnings);
+    warnings.addAll(members.warnings(all));
+    Warning differ = DigestChecker.warning(compared);
+    if (differ != null) {
+      warnings.add(differ);
+    }
+    for (Kind kind : kindsToShow()) {
+      if (limits.isFull(kind)) {
+        warnings.add(
+            WarningCatalogue.TABLE_FULL.with(
+                "The limit of "
+                    + limits.maxRecords(kind)
+                    + " "
+                    + kind.word()
+                    + " records is reached. "
+                    + limits.rejectedCount(kind)
+                    + " new records were not replicated."));
+      }
+    }
+    for (LocalFeed local : feeds.all()) {
+      String subject = WarningSubjects.of(local.feed());
+      local.warnings().forEach(each -> warnings.add(WarningField.SUBJECT.addTo(each, subject)));
+    }
+    traffic.warnings().forEach(warnings::add);
+    Stream.concat(Stream.of(feeds::warning), warningSources.stream())
+        .map(Supplier::get)
+        .filter(java.util.Objects::nonNull)
+        .forEach(warnings::add);
+    statusParts.get().forEach(part -> warnings.addAll(part.warnings()));
+    return warnings.stream()
+        .map(each -> WarningSubjects.withDefaults(each, config.name()))
+        .toList();
+  }
+
+  /**
+   * Returns the text of the no-quorum warning, which depends on whether this member has ever
+   * reached a leader and on which members are reachable.
+   */
+  private String describeMissingQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
+    if (log.commitIndex() == 0) {
+      return "This member has not reached a leader since it started. A majority of the members must"
+          + " be running and able to connect to each other.";
+    }
+    String blocked = WarningCatalogue.INBOUND_BLOCKED.code();
+    if (ClusterMemberView.isMajorityReachable(all)
+        && (log.leader() == null
+            || raft.warnings().stream().anyMatch(warning -> warning.code().equals(blocked)))) {
+      return "A majority of the members is reachable, but this member has no contact with a leader"
+          + " and cannot commit changes. If this persists, check that every member can"
+          + " connect to "
+          + config.log().self().text()
+          + ".";
+    }
+    return ClusterMemberView.isMajorityReachable(all)
+        ? "A majority of the members is reachable, but no changes are being committed. Check"
+            + " for slow hosts or disks."
+        : "A majority of the members is unreachable, so no changes can be committed.";
+  }
+
+  private void addTwoVotersWarning(List<Warning> warnings) {
+    String code = WarningCatalogue.TWO_NODES.code();
+    if (raft.members().stream().filter(LogMember::voter).count() == 2
+        && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
+      warnings.add(
+          WarningCatalogue.TWO_NODES.with(
+              "The cluster has only two voters, so it loses its quorum if either fails. Add a"
+                  + " witness on a third host."));
+    }
+  }
+
+  private void addLatePromotionWarning(PromotionState.View view, List<Warning> warnings) {
+    boolean promoting = view.leads() && !view.verified() && !config.witness();
+    long age = System.nanoTime() - view.electedNanos();
+    if (promoting && age >= config.promotion().deadline().toNanos()) {
+      String missing = feeds.describeUnfinishedWrites();
+      warnings.add(
+          WarningCatalogue.PROMOTION_LATE.with(
+              "This member became leader "
+                  + age / 1_000_000_000
+                  + " s ago and is still restoring records"
+                  + (missing == null ? "" : " (" + missing + ")")
+                  + ". Farms that are already restored are being served."));
+    }
+  }
+}

@@ -1,0 +1,80 @@
+package io.ssyncd.node.vip;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects VIP problems that keepalived does not report: keepalived was killed, it hangs, or its
+ * interface went down while it was already in FAULT. One thread polls; any thread may read the
+ * result.
+ */
+final class KeepalivedHealthProbe {
+  /** A receive queue of this size may have stopped growing because it is full. */
+  private static final long LONG_QUEUE_BYTES = 64 * 1024;
+
+  private final VipWatch.Host host;
+  private final List<InetAddress> addresses;
+
+  /** Whether keepalived should be running. Stays false if another program moves the VIP. */
+  private boolean expectsKeepalived;
+
+  private long lastUnreadBytes;
+  private boolean hung;
+  private volatile @Nullable String obstacle;
+
+  /**
+   * @param expectsKeepalived whether the configuration shows that keepalived runs in this network
+   *     namespace; otherwise it is expected only after it was seen once
+   */
+  KeepalivedHealthProbe(
+      VipWatch.Host host, List<InetAddress> addresses, boolean expectsKeepalived) {
+    this.host = host;
+    this.addresses = addresses;
+    this.expectsKeepalived = expectsKeepalived;
+  }
+
+  /** Returns why this host cannot take the VIP according to the last poll, or null. */
+  @Nullable String obstacle() {
+    return obstacle;
+  }
+
+  void poll() {
+    try {
+      obstacle = findObstacle();
+    } catch (IOException e) {
+      obstacle = "the state of the network interfaces cannot be read: " + e.getMessage();
+    }
+  }
+
+  private @Nullable String findObstacle() throws IOException {
+    OptionalLong unread = host.unreadVrrpBytes();
+    boolean running = unread.isPresent();
+    checkQueue(unread.orElse(0));
+    expectsKeepalived |= running;
+    for (InetAddress address : addresses) {
+      Optional<String> down = host.downInterface(address);
+      if (down.isPresent()) {
+        return "the VIP's interface " + down.get() + " is down";
+      }
+    }
+    if (hung) {
+      return "keepalived is hung and does not read incoming VRRP advertisements";
+    }
+    return expectsKeepalived && !running ? VipRefusalDetector.NOT_RUNNING : null;
+  }
+
+  /**
+   * Detects a hung keepalived from its growing VRRP receive queue, which it normally reads
+   * immediately, even in FAULT. A short, constant queue is harmless: a packet that reaches
+   * keepalived's sending socket before its filter is attached stays there forever.
+   */
+  private void checkQueue(long unreadBytes) {
+    boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;
+    hung = grew || (hung && unreadBytes == lastUnreadBytes) || unreadBytes >= LONG_QUEUE_BYTES;
+    lastUnreadBytes = unreadBytes;
+  }
+}

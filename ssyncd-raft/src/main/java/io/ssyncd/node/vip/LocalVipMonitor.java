@@ -1,0 +1,170 @@
+package io.ssyncd.node.vip;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.net.InetAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Monitors whether this host holds the VIP, by polling periodically and immediately after each
+ * keepalived notification. Polling runs on the watch thread.
+ */
+public final class LocalVipMonitor implements AutoCloseable {
+  /**
+   * The delay of a second poll after a notification, because keepalived may notify just before it
+   * moves the VIP.
+   */
+  private static final Duration REPOLL_DELAY = Duration.ofMillis(50);
+
+  private final VipWatch vip;
+  private final NodeLoop watch;
+  private final Runnable onVipMoved;
+  private final @Nullable VrrpStateTracker states;
+  private final @Nullable NotifyFifo fifo;
+  private final @Nullable KeepalivedHealthProbe obstacles;
+  private final VipRefusalDetector refusal;
+  private volatile @Nullable String refusalReason;
+
+  /**
+   * @param watch the thread that polls for the VIP
+   * @param onVipMoved called on that thread when the VIP has arrived or left
+   */
+  public LocalVipMonitor(
+      NodeConfig config, VipWatch.Host host, NodeLoop watch, Runnable onVipMoved) {
+    NodeConfig.Following following = config.promotion().following();
+    boolean readsNotifyFifo = following.notifyFifo().isPresent() && !config.witness();
+    this.watch = watch;
+    this.onVipMoved = onVipMoved;
+    this.states = readsNotifyFifo ? new VrrpStateTracker(following.instances()) : null;
+    this.fifo =
+        readsNotifyFifo
+            ? new NotifyFifo(following.notifyFifo().get(), config.name(), this::onNotification)
+            : null;
+    this.vip = new VipWatch(config.promotion().vip(), host, states);
+    boolean movesVip =
+        !config.witness() && (readsNotifyFifo || config.promotion().trackFile().isPresent());
+    List<InetAddress> addresses = config.promotion().vip();
+    this.obstacles =
+        movesVip
+            ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
+            : null;
+    this.refusal =
+        new VipRefusalDetector(
+            states == null ? new VrrpStateTracker(List.of()) : states,
+            config.promotion().drawsAddress());
+  }
+
+  /**
+   * Polls for the VIP once on the calling thread, and starts reading keepalived's notifications.
+   */
+  public void begin() {
+    boolean unused = vip.poll();
+    if (fifo != null) {
+      fifo.begin();
+    }
+  }
+
+  public VipWatch vip() {
+    return vip;
+  }
+
+  /**
+   * Returns whether keepalived would give the VIP to this host if it led. Call it on the node's
+   * thread, several times a second.
+   *
+   * @param trackValue the value in the track file
+   */
+  public Readiness readiness(int trackValue) {
+    String obstacle = obstacles == null ? null : obstacles.obstacle();
+    String reason = refusal.reason(trackValue, obstacle, System.nanoTime());
+    refusalReason = reason;
+    return reason == null ? Readiness.READY : Readiness.unavailable(reason);
+  }
+
+  /** Returns whether keepalived should be running on this host, but is not. */
+  public boolean isKeepalivedGone() {
+    return VipRefusalDetector.NOT_RUNNING.equals(refusalReason);
+  }
+
+  /**
+   * Returns whether keepalived is in FAULT for a reason other than the track file; see {@link
+   * VipRefusalDetector#isFaulted}. Call on the node thread.
+   */
+  public boolean isFaulted() {
+    return refusal.isFaulted();
+  }
+
+  /**
+   * Checks the VIP's location, the notify FIFO and keepalived's health. Call several times a
+   * second.
+   */
+  public void poll() {
+    if (fifo != null) {
+      fifo.closeIfReplaced();
+    }
+    if (vip.poll()) {
+      onVipMoved.run();
+    }
+    if (obstacles != null) {
+      obstacles.poll();
+    }
+  }
+
+  private void onNotification(VrrpLine line) {
+    if (states != null && states.update(line)) {
+      watch.execute(this::poll);
+      var unused = watch.schedule(REPOLL_DELAY, this::poll);
+    }
+  }
+
+  /** Returns the current warnings about the VIP and keepalived. */
+  public Stream<Warning> warnings() {
+    return Stream.of(
+            Optional.ofNullable(vip.warning()),
+            Optional.ofNullable(fifo == null ? null : fifo.warning()),
+            Optional.ofNullable(refusalReason)
+                .map(
+                    why ->
+                        WarningCatalogue.VIP_REFUSED.with(
+                            "This host cannot take the VIP: " + why + ".")))
+        .flatMap(Optional::stream);
+  }
+
+  /**
+   * Returns the last reported state of each VRRP instance, or an empty map if no notify FIFO is
+   * configured.
+   */
+  public SortedMap<String, String> vrrpInstanceStates() {
+    SortedMap<String, String> words = new TreeMap<>();
+    Map<String, VrrpState> reportedStates = states == null ? Map.of() : states.statesByInstance();
+    reportedStates.forEach((name, state) -> words.put(name, state.name()));
+    return words;
+  }
+
+  /** Returns the number of keepalived notifications parsed successfully. */
+  public long parsedLineCount() {
+    return fifo == null ? 0 : fifo.parsedLineCount();
+  }
+
+  /** Returns the number of malformed keepalived notifications. */
+  public long malformedLineCount() {
+    return fifo == null ? 0 : fifo.malformedLineCount();
+  }
+
+  @Override
+  public void close() {
+    if (fifo != null) {
+      fifo.close();
+    }
+  }
+}

@@ -1,0 +1,103 @@
+package io.ssyncd.node.vip;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether keepalived would keep the VIP off this host regardless of the track file. Each
+ * cause must persist for a while, so that a reload or a busy keepalived does not move leadership.
+ * Used on the node's thread.
+ */
+final class VipRefusalDetector {
+  static final String NOT_RUNNING = "keepalived is not running";
+  static final String FAULT =
+      "keepalived is in FAULT because an interface, process or script that it tracks has failed";
+  static final String LOWEST_PRIORITY =
+      "keepalived has dropped to priority 1 because a check that it tracks has failed";
+
+  /**
+   * How long a host problem must last. This exceeds a reload of keepalived or the restart of its
+   * VRRP child.
+   */
+  static final Duration HOST_PROBLEM_DELAY = Duration.ofSeconds(1);
+
+  /**
+   * How long a FAULT state or priority 1 must last. This exceeds the time keepalived needs to read
+   * the track file and repeat a one-second check.
+   */
+  static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
+
+  /**
+   * How long an observed priority of 1 is remembered. With a base priority of 51 or less, the track
+   * value -50 itself yields priority 1 and hides whether the failed check has recovered.
+   */
+  static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
+
+  private final VrrpStateTracker states;
+  private final boolean usesPriority;
+  private final Debouncer host = new Debouncer(HOST_PROBLEM_DELAY);
+  private final Debouncer fault = new Debouncer(VRRP_STATE_DELAY);
+  private final Debouncer lowest = new Debouncer(VRRP_STATE_DELAY);
+  private @Nullable Long lowestSeenNanos;
+  private boolean faulted;
+
+  /**
+   * @param usesPriority whether VRRP priority 1 counts as unable to take the VIP; true if the VIP
+   *     follows the leader
+   */
+  VipRefusalDetector(VrrpStateTracker states, boolean usesPriority) {
+    this.states = states;
+    this.usesPriority = usesPriority;
+  }
+
+  /**
+   * Returns why this host cannot get the VIP, or null if no problem is known.
+   *
+   * @param trackValue the value in the track file
+   * @param obstacle the result of {@link KeepalivedHealthProbe}
+   */
+  @Nullable String reason(int trackValue, @Nullable String obstacle, long nowNanos) {
+    String stopped = states.areAllIn(VrrpState.STOP) ? NOT_RUNNING : null;
+    String known = obstacle != null ? obstacle : stopped;
+    boolean blocked = host.update(known != null, nowNanos);
+    boolean unexplained = known == null && trackValue > TrackFile.KEEP_AWAY;
+    faulted =
+        fault.update(unexplained && states.areAllIn(VrrpState.FAULT, VrrpState.STOP), nowNanos);
+    if (!usesPriority || !states.haveAllLowestPriority()) {
+      lowestSeenNanos = null;
+    } else if (trackValue != TrackFile.OUTDONE) {
+      lowestSeenNanos = nowNanos;
+    }
+    boolean isLowest =
+        lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
+    boolean outranked = lowest.update(isLowest, nowNanos);
+    if (blocked) {
+      return known;
+    }
+    return faulted ? FAULT : outranked ? LOWEST_PRIORITY : null;
+  }
+
+  /**
+   * Returns whether keepalived is in FAULT for a reason other than the track file. The track file
+   * must then not force FAULT too, or keepalived could never report its recovery.
+   */
+  boolean isFaulted() {
+    return faulted;
+  }
+
+  /** Tells whether a condition has held without interruption for a given time. */
+  private static final class Debouncer {
+    private final Duration minDuration;
+    private @Nullable Long sinceNanos;
+
+    Debouncer(Duration minDuration) {
+      this.minDuration = minDuration;
+    }
+
+    boolean update(boolean holds, long nowNanos) {
+      long since = sinceNanos == null ? nowNanos : sinceNanos;
+      sinceNanos = holds ? since : null;
+      return holds && nowNanos - since >= minDuration.toNanos();
+    }
+  }
+}

@@ -1,0 +1,171 @@
+package io.ssyncd.node.vip;
+
+import io.ssyncd.log.MinuteRation;
+import io.ssyncd.log.RepeatedFailure;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks the last state that keepalived reported for each monitored VRRP instance. Thread-safe.
+ *
+ * <p>keepalived 2.2.7 behaves as follows. A reload reports a removed instance as FAULT or DELETED.
+ * A shutdown reports STOP for every instance, and a new process reports all its instances, so the
+ * first other line after a STOP discards all earlier states. A re-created FIFO proves nothing,
+ * because a reload also re-creates it without reporting an unchanged master.
+ *
+ * <p>If keepalived is killed and restarts with other instances, the old states remain. Set {@code
+ * promotion.vip} to use the kernel's addresses instead.
+ */
+final class VrrpStateTracker {
+  /** The maximum number of tracked instances. VRRP allows 255 router IDs per network. */
+  static final int MAX_INSTANCES = 255;
+
+  /** Limits logging, so that a flapping VRRP instance does not flood the log. */
+  private static final int MAX_LOGGED_CHANGES_PER_MINUTE = 100;
+
+  private static final Logger log = LoggerFactory.getLogger(VrrpStateTracker.class);
+
+  private final Set<String> monitoredInstances;
+  private final SortedMap<String, VrrpState> lastStates = new TreeMap<>();
+  private final Map<String, Integer> priorities = new HashMap<>();
+  private final MinuteRation changes = new MinuteRation(MAX_LOGGED_CHANGES_PER_MINUTE);
+  private final RepeatedFailure instanceLimitLog = new RepeatedFailure();
+
+  /**
+   * Whether keepalived has reported on any monitored instance. Until then, the VIP's location is
+   * unknown.
+   */
+  private boolean anyReported;
+
+  /**
+   * Whether keepalived reports priority changes ({@code vrrp_notify_priority_changes}). If not, the
+   * recorded priorities may be outdated.
+   */
+  private boolean reportsPriorities;
+
+  /** Whether the last notification was STOP, which means that keepalived is shutting down. */
+  private boolean stopReported;
+
+  private @Nullable Long masterNanos;
+
+  /**
+   * @param monitoredInstances the names of the VRRP instances to monitor; empty for all
+   */
+  VrrpStateTracker(List<String> monitoredInstances) {
+    this.monitoredInstances = Set.copyOf(monitoredInstances);
+  }
+
+  /**
+   * Applies one keepalived notification.
+   *
+   * @return whether the state of a monitored instance changed
+   */
+  synchronized boolean update(VrrpLine line) {
+    if (line.group()
+        || !monitoredInstances.isEmpty() && !monitoredInstances.contains(line.name())) {
+      return false;
+    }
+    reportsPriorities |=
+        line.state() == VrrpState.BACKUP_PRIORITY || line.state() == VrrpState.MASTER_PRIORITY;
+    if (line.state() == VrrpState.BACKUP_PRIORITY) {
+      var unused = priorities.computeIfPresent(line.name(), (name, before) -> line.priority());
+      return false;
+    }
+    boolean ends = line.state() == VrrpState.STOP;
+    if (stopReported && !ends) {
+      lastStates.clear();
+      priorities.clear();
+      reportsPriorities = false;
+    }
+    stopReported = ends;
+    anyReported = true;
+    if (line.state() == VrrpState.DELETED) {
+      boolean known = lastStates.remove(line.name()) != null;
+      priorities.remove(line.name());
+      if (known) {
+        logStateChange(line);
+      }
+      return known;
+    }
+    if (!lastStates.containsKey(line.name()) && lastStates.size() >= MAX_INSTANCES) {
+      long times = instanceLimitLog.toSay(System.nanoTime());
+      if (times > 0) {
+        log.warn(
+            "Ignoring VRRP instance {}: the limit of {} instances is reached ({} occurrences since"
+                + " the last warning).",
+            line.name(),
+            MAX_INSTANCES,
+            times);
+      }
+      return false;
+    }
+    if (line.state().isMaster()) {
+      masterNanos = System.nanoTime();
+    }
+    priorities.put(line.name(), line.priority());
+    VrrpState before = lastStates.put(line.name(), line.state());
+    if (before == line.state()) {
+      return false;
+    }
+    logStateChange(line);
+    return true;
+  }
+
+  private void logStateChange(VrrpLine line) {
+    changes
+        .toSay(System.nanoTime())
+        .ifPresent(
+            suppressed ->
+                log.info(
+                    "keepalived reports that {} is {} with priority {}{}.",
+                    line.name(),
+                    line.state(),
+                    line.priority(),
+                    suppressed == 0
+                        ? ""
+                        : " (" + suppressed + " earlier changes were not logged)"));
+  }
+
+  /**
+   * Returns whether this host is the master of any monitored instance, or null if keepalived has
+   * not reported yet.
+   */
+  synchronized @Nullable Boolean isAnyMaster() {
+    return !anyReported ? null : lastStates.values().stream().anyMatch(VrrpState::isMaster);
+  }
+
+  synchronized boolean becameMasterWithin(Duration time) {
+    return masterNanos != null && System.nanoTime() - masterNanos < time.toNanos();
+  }
+
+  /**
+   * Returns whether every instance is in one of the given states. Returns false if no instance is
+   * known.
+   */
+  synchronized boolean areAllIn(VrrpState... states) {
+    return !lastStates.isEmpty() && List.of(states).containsAll(lastStates.values());
+  }
+
+  /**
+   * Returns whether every instance has VRRP priority 1. Returns false if the priorities are
+   * unknown.
+   */
+  synchronized boolean haveAllLowestPriority() {
+    return reportsPriorities
+        && !priorities.isEmpty()
+        && priorities.values().stream().allMatch(each -> each == 1);
+  }
+
+  /** Returns a copy of the last reported states, keyed by instance name. */
+  synchronized SortedMap<String, VrrpState> statesByInstance() {
+    return new TreeMap<>(lastStates);
+  }
+}

@@ -1,0 +1,41 @@
+package io.ssyncd.node.warning;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Feed;
+
+/**
+ * Builds the names that identify what a warning or a readiness report is about, such as a farm or a
+ * file set; see {@link WarningField#SUBJECT}.
+ */
+public final class WarningSubjects {
+  private WarningSubjects() {}
+
+  /** Returns {@code http FARM} for a farm, and the kind's name for the kernel's tables or maps. */
+  public static String of(Feed feed) {
+    return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
+  }
+
+  /** Returns the subject of a file set. */
+  public static String ofFileSet(String name) {
+    return "files " + name;
+  }
+
+  /** Returns the subject of a dataset. */
+  public static String ofDataset(String name) {
+    return "dataset " + name;
+  }
+
+  /**
+   * Adds missing fields to a warning: the member defaults to {@code self}, and the subject is
+   * derived from the warning code where possible.
+   */
+  public static Warning withDefaults(Warning warning, String self) {
+    Warning located = WarningField.MEMBER.addTo(warning, self);
+    WarningTopic topic =
+        WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);
+    if (topic == WarningTopic.CLUSTER) {
+      return WarningField.SUBJECT.addTo(located, "cluster");
+    }
+    return topic == WarningTopic.VIP ? WarningField.SUBJECT.addTo(located, "vip") : located;
+  }
+}

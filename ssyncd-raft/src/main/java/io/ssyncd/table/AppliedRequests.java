@@ -1,0 +1,106 @@
+package io.ssyncd.table;
+
+import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Scope;
+import java.nio.ByteBuffer;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers the last {@link #MAX_REQUESTS} applied requests, so that a retried request is not
+ * applied twice (Raft paper, section 8). Part of the replicated state, so all members must evict
+ * the same requests. Not thread-safe.
+ */
+final class AppliedRequests {
+  /**
+   * The maximum number of remembered requests. The request with the lowest log index is evicted
+   * first.
+   */
+  static final int MAX_REQUESTS = 4096;
+
+  private static final int ENCODED_BYTES = 16 + 8 + 1;
+
+  private final LinkedHashMap<UUID, RequestResult> requests = new LinkedHashMap<>();
+
+  /** The latest clear or purge time for each target, derived from the remembered request IDs. */
+  private final Map<DropWatermark.Target, Long> watermarks = new HashMap<>();
+
+  private long hashSum;
+
+  /**
+   * The result of an applied request.
+   *
+   * @param index the index of the first log entry with this request
+   * @param outcome the outcome of that entry
+   */
+  record RequestResult(long index, Outcome outcome) {}
+
+  @Nullable RequestResult find(UUID request) {
+    return requests.get(request);
+  }
+
+  void remember(UUID request, RequestResult result) {
+    RequestResult before = requests.put(request, result);
+    if (before != null) {
+      throw new IllegalStateException("request " + request + " was applied twice");
+    }
+    hashSum += hash(request, result);
+    DropWatermark.fromRequestId(request).ifPresent(this::raiseWatermark);
+    if (requests.size() > MAX_REQUESTS) {
+      Map.Entry<UUID, RequestResult> oldest = requests.entrySet().iterator().next();
+      hashSum -= hash(oldest.getKey(), oldest.getValue());
+      requests.remove(oldest.getKey());
+      if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
+        // Recompute from the remaining requests, because a member that loads a snapshot must get
+        // the same watermarks.
+        watermarks.clear();
+        requests
+            .keySet()
+            .forEach(id -> DropWatermark.fromRequestId(id).ifPresent(this::raiseWatermark));
+      }
+    }
+  }
+
+  private void raiseWatermark(DropWatermark watermark) {
+    watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
+  }
+
+  /** See {@link TableView#dropWatermarkMs}. */
+  OptionalLong watermarkMs(Scope scope) {
+    if (watermarks.isEmpty()) {
+      return OptionalLong.empty();
+    }
+    long ofScope = watermarks.getOrDefault(DropWatermark.Target.of(scope.kind(), scope), -1L);
+    long ofKind = watermarks.getOrDefault(DropWatermark.Target.of(scope.kind(), null), -1L);
+    long latest = Math.max(ofScope, ofKind);
+    return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
+  }
+
+  /**
+   * Returns the sum of the requests' hashes. Each hash includes the log index, so the sum also
+   * reflects the order.
+   */
+  long hashSum() {
+    return hashSum;
+  }
+
+  /** Returns an unmodifiable view of the remembered requests, oldest first. */
+  Map<UUID, RequestResult> all() {
+    return Collections.unmodifiableMap(requests);
+  }
+
+  private static long hash(UUID request, RequestResult result) {
+    ByteBuffer bytes =
+        ByteBuffer.allocate(ENCODED_BYTES)
+            .putLong(request.getMostSignificantBits())
+            .putLong(request.getLeastSignificantBits())
+            .putLong(result.index())
+            .put((byte) result.outcome().code());
+    return TableDigest.hash(0, bytes.array(), ENCODED_BYTES);
+  }
+}

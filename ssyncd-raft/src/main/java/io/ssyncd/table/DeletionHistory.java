@@ -1,0 +1,81 @@
+package io.ssyncd.table;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/**
+ * Remembers when records were recently deleted, because a member's kernel or Pound may still hold
+ * stale copies. For Pound sessions, which are too numerous, only purges and clears by an operator
+ * are remembered.
+ *
+ * <p>The history is derived from the log and is not part of the replicated state. A restart
+ * recovers only the deletions that are still in the log. Thread-safe.
+ */
+final class DeletionHistory {
+  /**
+   * The maximum number of remembered deletions. Stale local copies of records that were deleted
+   * earlier are no longer recognised.
+   */
+  static final int MAX_DELETIONS = 65_536;
+
+  private static final long NEVER = Long.MIN_VALUE;
+  private static final String ALL_FARMS = "";
+
+  private final Map<SessionKey, Long> deletedAtMsByKey = new LinkedHashMap<>();
+
+  /** The time at which an operator last cleared each farm. The empty name stands for all farms. */
+  private final Map<String, Long> clearedAtMsByFarm = new LinkedHashMap<>();
+
+  /**
+   * Records the deletions in an applied log entry, using the time at which the entry was proposed.
+   */
+  void onEntryApplied(Entry entry, long proposedMs) {
+    if (entry instanceof Entry.Batch batch) {
+      recordDeletion(batch.mutations(), DeletedBy.SOURCE, proposedMs);
+    } else if (entry instanceof Entry.Purge purge) {
+      recordDeletion(purge.deletes(), DeletedBy.OPERATOR, proposedMs);
+    } else if (entry instanceof Entry.Command command
+        && command.operation() instanceof Entry.Operation.Clear clear
+        && clear.kind().isProxy()) {
+      recordDeletion(
+          clearedAtMsByFarm, clear.scope() == null ? ALL_FARMS : clear.scope().name(), proposedMs);
+    }
+  }
+
+  private void recordDeletion(List<Mutation> mutations, DeletedBy deletedBy, long proposedMs) {
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Delete delete
+          && (deletedBy == DeletedBy.OPERATOR || !delete.key().kind().isProxy())) {
+        recordDeletion(deletedAtMsByKey, delete.key(), proposedMs);
+      }
+    }
+  }
+
+  private synchronized <K> void recordDeletion(Map<K, Long> times, K key, long proposedMs) {
+    times.remove(key);
+    times.put(key, proposedMs);
+    if (times.size() > MAX_DELETIONS) {
+      times.remove(times.keySet().iterator().next());
+    }
+  }
+
+  /** Returns when the record was last deleted, even if the record has been re-created since. */
+  synchronized OptionalLong lastDeletedAtMs(SessionKey key) {
+    long at = deletedAtMsByKey.getOrDefault(key, NEVER);
+    if (key.kind().isProxy()) {
+      at = Math.max(at, clearedAtMsByFarm.getOrDefault(ALL_FARMS, NEVER));
+      at = Math.max(at, clearedAtMsByFarm.getOrDefault(key.scope().name(), NEVER));
+    }
+    return at == NEVER ? OptionalLong.empty() : OptionalLong.of(at);
+  }
+
+  private enum DeletedBy {
+    SOURCE,
+    OPERATOR
+  }
+}

@@ -1,0 +1,137 @@
+package io.ssyncd.table;
+
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.RecordCodec;
+import io.ssyncd.session.Interner;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.packed.PackedView;
+import java.util.AbstractList;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.Map;
+import java.util.NoSuchElementException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An immutable point-in-time list of the records of one farm, table or map. Every access decodes
+ * the record from its bytes.
+ */
+final class PackedRecordList extends AbstractList<SessionRecord> {
+  private final Scope scope;
+  private final long hashSum;
+  private final PackedView records;
+
+  /**
+   * @param hashSum the sum of the records' hashes
+   */
+  PackedRecordList(Scope scope, long hashSum, PackedView records) {
+    this.scope = scope;
+    this.hashSum = hashSum;
+    this.records = records;
+  }
+
+  /**
+   * Decodes a stored record.
+   *
+   * @throws IllegalStateException if the bytes are corrupt
+   */
+  static SessionRecord decode(
+      Scope scope, byte[] from, int at, int length, @Nullable Interner interner) {
+    try {
+      return RecordCodec.read(scope, from, at, length, interner);
+    } catch (MalformedEntryException e) {
+      throw new IllegalStateException(
+          "cannot decode a record of "
+              + scope
+              + "; the cause is memory corruption or a bug in ssyncd",
+          e);
+    }
+  }
+
+  Scope scope() {
+    return scope;
+  }
+
+  long hashSum() {
+    return hashSum;
+  }
+
+  /** Returns a cursor over the encoded records. */
+  PackedView.Cursor encodedCursor() {
+    return records.cursor();
+  }
+
+  /**
+   * Groups the records by the fixed-length prefix of their keys, which for Pound is the listener
+   * and service. Maps one record of each group to the group's size.
+   */
+  Map<SessionRecord, Integer> countByKeyPrefix() {
+    int length = RecordCodec.countedAt(scope.kind());
+    Map<Long, Group> found = new HashMap<>();
+    PackedView.Cursor each = records.cursor();
+    for (int i = 0; each.next(); i++) {
+      long part = 0;
+      for (int at = each.offset(); at < each.offset() + length; at++) {
+        part = part << 8 | each.bytes()[at] & 0xFF;
+      }
+      Group group = found.get(part);
+      if (group == null) {
+        group = new Group(get(i));
+        found.put(part, group);
+      }
+      group.records++;
+    }
+    Map<SessionRecord, Integer> groups = new HashMap<>();
+    found.values().forEach(group -> groups.put(group.representative, group.records));
+    return groups;
+  }
+
+  private static final class Group {
+    final SessionRecord representative;
+    int records;
+
+    Group(SessionRecord representative) {
+      this.representative = representative;
+    }
+  }
+
+  @Override
+  public int size() {
+    return records.size();
+  }
+
+  @Override
+  public SessionRecord get(int index) {
+    return decode(records.cursor(index), null);
+  }
+
+  private SessionRecord decode(PackedView.Cursor at, @Nullable Interner interner) {
+    return decode(scope, at.bytes(), at.offset(), at.length(), interner);
+  }
+
+  /** Returns an iterator whose records share equal backend addresses, to save memory. */
+  @Override
+  public Iterator<SessionRecord> iterator() {
+    PackedView.Cursor cursor = records.cursor();
+    Interner interner = new Interner();
+    return new Iterator<>() {
+      private boolean more = cursor.next();
+
+      @Override
+      public boolean hasNext() {
+        return more;
+      }
+
+      @Override
+      public SessionRecord next() {
+        if (!more) {
+          throw new NoSuchElementException();
+        }
+        SessionRecord record = decode(cursor, interner);
+        more = cursor.next();
+        return record;
+      }
+    };
+  }
+}

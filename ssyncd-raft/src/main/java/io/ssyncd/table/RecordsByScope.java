@@ -1,0 +1,136 @@
+package io.ssyncd.table;
+
+import io.ssyncd.log.RecordCodec;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.nio.ByteBuffer;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores all records, grouped by farm, table or map. Empty groups are removed. Lookups use the kind
+ * and the name, because creating a {@link Scope} for every key would dominate the cost. Not
+ * thread-safe.
+ */
+final class RecordsByScope {
+  private final Map<Kind, Map<String, ScopeRecordStore>> byKind = new EnumMap<>(Kind.class);
+
+  private final ByteBuffer encodeBuffer = ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES);
+
+  RecordsByScope() {
+    for (Kind kind : Kind.values()) {
+      byKind.put(kind, new HashMap<>());
+    }
+  }
+
+  void apply(Mutation mutation) {
+    if (mutation instanceof Mutation.Put put) {
+      put(put.session());
+    } else if (mutation instanceof Mutation.Delete delete) {
+      delete(delete.key());
+    } else if (mutation instanceof Mutation.ClearScope clear) {
+      clear(clear.scope());
+    }
+  }
+
+  void put(SessionRecord record) {
+    SessionKey key = record.key();
+    ScopeRecordStore table = findStore(key);
+    if (table == null) {
+      table = createStore(key.scope());
+    }
+    table.put(record);
+  }
+
+  private void delete(SessionKey key) {
+    ScopeRecordStore table = findStore(key);
+    if (table != null) {
+      table.delete(key);
+      if (table.size() == 0) {
+        clear(table.scope());
+      }
+    }
+  }
+
+  void clear(Scope scope) {
+    byName(scope.kind()).remove(scope.name());
+  }
+
+  void clear(Kind kind) {
+    byName(kind).clear();
+  }
+
+  /**
+   * Creates and registers an empty store for a farm, table or map. The caller must add at least one
+   * record.
+   */
+  ScopeRecordStore createStore(Scope scope) {
+    ScopeRecordStore table = new ScopeRecordStore(scope, encodeBuffer);
+    byName(scope.kind()).put(scope.name(), table);
+    return table;
+  }
+
+  @Nullable SessionRecord get(SessionKey key) {
+    ScopeRecordStore table = findStore(key);
+    return table == null ? null : table.get(key);
+  }
+
+  @Nullable ScopeRecordStore findStore(Scope scope) {
+    return byName(scope.kind()).get(scope.name());
+  }
+
+  private @Nullable ScopeRecordStore findStore(SessionKey key) {
+    return byName(key.kind()).get(key.scopeName());
+  }
+
+  SortedMap<Scope, Integer> counts() {
+    SortedMap<Scope, Integer> counts = new TreeMap<>();
+    stores().forEach(table -> counts.put(table.scope(), table.size()));
+    return Collections.unmodifiableSortedMap(counts);
+  }
+
+  int count(Kind kind) {
+    return byName(kind).values().stream().mapToInt(ScopeRecordStore::size).sum();
+  }
+
+  /** Returns the sum of the hashes of all records. */
+  long hashSum() {
+    return stores().mapToLong(ScopeRecordStore::hashSum).sum();
+  }
+
+  /** Returns the record count and digest of each farm, table and map. */
+  SortedMap<Scope, MarkedScopes.Marked> summarizeScopes() {
+    SortedMap<Scope, MarkedScopes.Marked> marked = new TreeMap<>();
+    stores()
+        .forEach(
+            table -> {
+              String digest = TableDigest.toHex(table.hashSum());
+              marked.put(table.scope(), new MarkedScopes.Marked(table.size(), digest));
+            });
+    return marked;
+  }
+
+  /** Returns a point-in-time view of the records of each farm, table and map. */
+  List<PackedRecordList> records() {
+    return stores().map(ScopeRecordStore::records).toList();
+  }
+
+  Stream<ScopeRecordStore> stores() {
+    return byKind.values().stream().flatMap(tables -> tables.values().stream());
+  }
+
+  @SuppressWarnings("NullAway") // The constructor creates a map for every kind.
+  private Map<String, ScopeRecordStore> byName(Kind kind) {
+    return byKind.get(kind);
+  }
+}

@@ -1,0 +1,177 @@
+package io.ssyncd.table.packed;
+
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+
+/**
+ * Operations on a segment: one byte array that holds a few dozen records, to minimise CPU cache
+ * misses. The layout, in native byte order, is {@code generation i64 | count i32 | slots | free
+ * space | records}.
+ *
+ * <p>Records are stored backwards from the end of the array. Each slot holds the low half of a
+ * key's hash (i32) and the record's distance from the end of the array (i32).
+ *
+ * <p>Methods that modify a segment return the segment, or a replacement array if the size had to
+ * change.
+ */
+final class PackedSegment {
+  private static final VarHandle INT =
+      MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.nativeOrder());
+  private static final VarHandle LONG =
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.nativeOrder());
+
+  private static final int COUNT_AT = Long.BYTES;
+  private static final int SLOTS_AT = COUNT_AT + Integer.BYTES;
+  private static final int SLOT_BYTES = 2 * Integer.BYTES;
+
+  private PackedSegment() {}
+
+  /**
+   * Allocates an empty segment.
+   *
+   * @param records the number of records to reserve space for
+   * @param length the total length of those records in bytes
+   */
+  static byte[] allocate(long generation, int records, int length) {
+    byte[] segment = new byte[withSpareCapacity(SLOTS_AT + records * SLOT_BYTES + length)];
+    LONG.set(segment, 0, generation);
+    return segment;
+  }
+
+  /** Adds one sixth, so that not every insert reallocates the segment. */
+  private static int withSpareCapacity(int needed) {
+    return needed + needed / 6;
+  }
+
+  /**
+   * Returns the copy-on-write generation in which the segment was created; see {@link
+   * PackedMap#view}.
+   */
+  static long generation(byte[] segment) {
+    return (long) LONG.get(segment, 0);
+  }
+
+  static byte[] copy(byte[] segment, long generation) {
+    byte[] copy = segment.clone();
+    LONG.set(copy, 0, generation);
+    return copy;
+  }
+
+  static int count(byte[] segment) {
+    return (int) INT.get(segment, COUNT_AT);
+  }
+
+  /** Returns the low 32 bits of the hash of a record's key. */
+  static int hash(byte[] segment, int recordIndex) {
+    return (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES);
+  }
+
+  private static int distanceFromEnd(byte[] segment, int recordIndex) {
+    return recordIndex < 0
+        ? 0
+        : (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES);
+  }
+
+  private static void writeSlot(byte[] segment, int recordIndex, int hash, int end) {
+    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES, hash);
+    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES, end);
+  }
+
+  static int recordOffset(byte[] segment, int recordIndex) {
+    return segment.length - distanceFromEnd(segment, recordIndex);
+  }
+
+  static int length(byte[] segment, int recordIndex) {
+    return distanceFromEnd(segment, recordIndex) - distanceFromEnd(segment, recordIndex - 1);
+  }
+
+  /** Returns the total length of the records, excluding the header and the slots. */
+  static int usedBytes(byte[] segment) {
+    return distanceFromEnd(segment, count(segment) - 1);
+  }
+
+  /** Returns the index of the record with the given key, or -1 if there is none. */
+  static int find(byte[] segment, int hash, byte[] key, int keyLength) {
+    int count = count(segment);
+    for (int i = 0; i < count; i++) {
+      if (hash(segment, i) == hash && beginsWith(segment, i, key, keyLength)) {
+        return i;
+      }
+    }
+    return -1;
+  }
+
+  private static boolean beginsWith(byte[] segment, int recordIndex, byte[] key, int keyLength) {
+    int at = recordOffset(segment, recordIndex);
+    return length(segment, recordIndex) >= keyLength
+        && Arrays.equals(segment, at, at + keyLength, key, 0, keyLength);
+  }
+
+  static boolean recordEquals(byte[] segment, int recordIndex, byte[] other, int length) {
+    return length(segment, recordIndex) == length
+        && beginsWith(segment, recordIndex, other, length);
+  }
+
+  static byte[] add(byte[] segment, int hash, byte[] from, int at, int length) {
+    int count = count(segment);
+    int end = usedBytes(segment) + length;
+    byte[] to = resizeToFit(segment, count + 1, end);
+    writeSlot(to, count, hash, end);
+    INT.set(to, COUNT_AT, count + 1);
+    System.arraycopy(from, at, to, to.length - end, length);
+    return to;
+  }
+
+  static byte[] replace(byte[] segment, int recordIndex, byte[] by, int length) {
+    int growthBytes = length - length(segment, recordIndex);
+    byte[] to =
+        growthBytes > 0
+            ? resizeToFit(segment, count(segment), usedBytes(segment) + growthBytes)
+            : segment;
+    resizeRecord(to, recordIndex, growthBytes);
+    System.arraycopy(by, 0, to, recordOffset(to, recordIndex), length);
+    return growthBytes < 0 ? resizeToFit(to, count(to), usedBytes(to)) : to;
+  }
+
+  static byte[] remove(byte[] segment, int recordIndex) {
+    resizeRecord(segment, recordIndex, -length(segment, recordIndex));
+    int count = count(segment) - 1;
+    int slot = SLOTS_AT + recordIndex * SLOT_BYTES;
+    System.arraycopy(segment, slot + SLOT_BYTES, segment, slot, (count - recordIndex) * SLOT_BYTES);
+    INT.set(segment, COUNT_AT, count);
+    return resizeToFit(segment, count, usedBytes(segment));
+  }
+
+  /**
+   * Changes a record's length by the given number of bytes, and shifts the later records
+   * accordingly.
+   */
+  private static void resizeRecord(byte[] segment, int recordIndex, int by) {
+    if (by != 0) {
+      int first = segment.length - usedBytes(segment);
+      System.arraycopy(
+          segment, first, segment, first - by, recordOffset(segment, recordIndex) - first);
+      for (int i = recordIndex; i < count(segment); i++) {
+        writeSlot(segment, i, hash(segment, i), distanceFromEnd(segment, i) + by);
+      }
+    }
+  }
+
+  /**
+   * Returns the segment, or a resized copy if the segment would be too small or more than half
+   * empty with the given contents.
+   */
+  private static byte[] resizeToFit(byte[] segment, int records, int length) {
+    int needed = SLOTS_AT + records * SLOT_BYTES + length;
+    if (needed <= segment.length && needed >= segment.length / 2) {
+      return segment;
+    }
+    byte[] sized = new byte[withSpareCapacity(needed)];
+    System.arraycopy(segment, 0, sized, 0, SLOTS_AT + count(segment) * SLOT_BYTES);
+    int used = usedBytes(segment);
+    System.arraycopy(segment, segment.length - used, sized, sized.length - used, used);
+    return sized;
+  }
+}

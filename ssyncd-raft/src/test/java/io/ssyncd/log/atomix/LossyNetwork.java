@@ -1,0 +1,63 @@
+package io.ssyncd.log.atomix;
+
+import io.ssyncd.log.atomix.net.PartitionFilter;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * A network that loses some of the first messages on each way and keeps others for longer than
+ * anybody waits for an answer; after those it is a good one. Which ones, the seed says.
+ */
+final class LossyNetwork implements PartitionFilter {
+  private static final int LATE_MILLIS = 1200;
+  private static final int MAX_NORMAL_DELAY_MILLIS = 30;
+
+  private final long seed;
+  private final int messages;
+  private final Map<String, Link> links = new ConcurrentHashMap<>();
+
+  /**
+   * @param messages so many have bad luck on each way
+   */
+  LossyNetwork(long seed, int messages) {
+    this.seed = seed;
+    this.messages = messages;
+  }
+
+  @Override
+  public boolean allowsMessage(String from, String to) {
+    return link(from, to).passes();
+  }
+
+  @Override
+  public long delayMillis(String from, String to) {
+    return link(from, to).delayMillis();
+  }
+
+  private Link link(String from, String to) {
+    return links.computeIfAbsent(from + ">" + to, name -> new Link(seed ^ name.hashCode()));
+  }
+
+  private final class Link {
+    private final SplittableRandom random;
+    private int left = messages;
+
+    Link(long seed) {
+      random = new SplittableRandom(seed);
+    }
+
+    /** Asked when a message is sent and when it arrives. */
+    synchronized boolean passes() {
+      return left == 0 || random.nextInt(10) != 0;
+    }
+
+    synchronized long delayMillis() {
+      if (left == 0) {
+        return 0;
+      }
+      left--;
+      return random.nextInt(3) == 0 ? LATE_MILLIS : random.nextInt(MAX_NORMAL_DELAY_MILLIS);
+    }
+  }
+}

@@ -1,0 +1,372 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.primitive.operation.PrimitiveOperation;
+import io.atomix.primitive.service.ServiceConfig;
+import io.atomix.protocols.raft.ReadConsistency;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.AppendResponse;
+import io.atomix.protocols.raft.protocol.ConfigureRequest;
+import io.atomix.protocols.raft.protocol.ConfigureResponse;
+import io.atomix.protocols.raft.protocol.InstallRequest;
+import io.atomix.protocols.raft.protocol.InstallResponse;
+import io.atomix.protocols.raft.protocol.PollRequest;
+import io.atomix.protocols.raft.protocol.PollResponse;
+import io.atomix.protocols.raft.protocol.RaftServerProtocol;
+import io.atomix.protocols.raft.protocol.VoteRequest;
+import io.atomix.protocols.raft.protocol.VoteResponse;
+import io.atomix.protocols.raft.storage.RaftStorage;
+import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
+import io.atomix.protocols.raft.storage.log.entry.OpenSessionEntry;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.atomix.utils.concurrent.ThreadModel;
+import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.Durability;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.RecordingMachine;
+import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
+
+/** Member C of three without a network: what A and B say to it, the test says. */
+final class StandaloneRaftServer implements AutoCloseable {
+  private static final long TIME = 1_700_000_000_000L;
+  private static final long SESSION_MILLIS = 60_000;
+
+  static final LogConfig.MemberAddress NOWHERE = new LogConfig.MemberAddress("127.0.0.1", 1, false);
+
+  private final Map<String, Function<Object, CompletableFuture<Object>>> handlers =
+      new ConcurrentHashMap<>();
+  private final Map<String, Integer> sent = new ConcurrentHashMap<>();
+  private final Map<String, Object> answers = new ConcurrentHashMap<>();
+  private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
+
+  /** The clock by which the guards judge when a member was last heard, in nanoseconds. */
+  final AtomicLong contactClock = new AtomicLong();
+
+  final Ledgers ledgers;
+  final ServerContext context;
+  final LogSyncer syncer;
+  final RecordingMachine machine = new RecordingMachine();
+  final RaftStorage storage;
+  final LogConfig config;
+  private final SnapshotTaker taker;
+  private final StateMachineServiceType type;
+
+  /** Without {@link GuardedProtocol}: what it is told goes to Atomix as it is. */
+  StandaloneRaftServer(Path directory, Duration election)
+      throws LogRefusedException, TimeoutException {
+    this(directory, election, disk(directory), false);
+  }
+
+  /** The same with a disk that a test bends. */
+  StandaloneRaftServer(Path directory, Duration election, LogSyncer.Disk disk)
+      throws LogRefusedException, TimeoutException {
+    this(directory, election, disk, false);
+  }
+
+  /** With {@link GuardedProtocol}. */
+  static StandaloneRaftServer guarded(Path directory, Duration election)
+      throws LogRefusedException, TimeoutException {
+    return new StandaloneRaftServer(directory, election, disk(directory), true);
+  }
+
+  private static LogSyncer.Disk disk(Path directory) {
+    return new SegmentDisk(directory, LogFiles.PREFIX);
+  }
+
+  /**
+   * @param election so long that it does not stand by itself, or so short that it does
+   */
+  private StandaloneRaftServer(
+      Path directory, Duration election, LogSyncer.Disk disk, boolean guarded)
+      throws LogRefusedException, TimeoutException {
+    Map<String, LogConfig.MemberAddress> members = Map.of("A", NOWHERE, "B", NOWHERE, "C", NOWHERE);
+    config =
+        new LogConfig(
+            "C",
+            directory,
+            "bare",
+            new TreeMap<>(members),
+            election,
+            Duration.ofMillis(20),
+            Durability.FSYNC);
+    ledgers = Ledgers.open(directory);
+    FatalErrorHandler halt = new FatalErrorHandler(why -> {});
+    LogFiles files = new LogFiles(config);
+    LogEnd end = new LogEnd(ledgers.acks().term(), files.verifyAndRecover(ledgers));
+    AckRecordingDisk ledger = new AckRecordingDisk(disk, end, ledgers.acks());
+    LogCounters counters = new LogCounters();
+    syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
+    Membership membership = new Membership(config);
+    LastContactTracker heard = new LastContactTracker(contactClock::get);
+    GuardedProtocol guards = new GuardedProtocol(protocol(), new LocalServer(), heard, syncer);
+    storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
+    type =
+        new StateMachineServiceType(
+            new StateMachineAdapter(machine, new AppliedIndex(Runnable::run), membership, halt));
+    context =
+        new ServerContext(
+            "C",
+            MemberId.from("C"),
+            membership,
+            guarded ? guards : protocol(),
+            storage,
+            type,
+            ThreadModel.SHARED_THREAD_POOL.factory(
+                "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
+            ledgers.votes(),
+            new GuardedLogWriter.Guards(
+                new SegmentPreallocator(directory, LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES),
+                end,
+                ledger,
+                syncer,
+                counters,
+                halt));
+    context.setElectionTimeout(election);
+    guards.attach(
+        new ElectionEligibility(
+            context,
+            new ConfigurationTracker(config, context),
+            new LostLogGuard(config),
+            () -> false,
+            new CommitIndexNotifier(context, guards::sendUntrackedAppend),
+            heard));
+    taker = new SnapshotTaker(context, type.replica(), files, Long.MAX_VALUE, halt);
+    new ServerThread(context)
+        .runAndWait(
+            () -> {
+              context.setTerm(ledgers.highestTerm());
+              if (context.getCluster().getConfiguration() == null) {
+                context.getCluster().configure(configuration());
+              }
+              context.transition(RaftMember.Type.ACTIVE);
+            },
+            Duration.ofSeconds(10));
+  }
+
+  private static Configuration configuration() {
+    Instant now = Instant.now();
+    Set<RaftMember> members =
+        Stream.of("A", "B", "C")
+            .map(name -> new DefaultRaftMember(MemberId.from(name), RaftMember.Type.ACTIVE, now))
+            .collect(Collectors.toSet());
+    return new Configuration(0, 0, now.toEpochMilli(), members);
+  }
+
+  @SuppressWarnings("unchecked")
+  private RaftServerProtocol protocol() {
+    return (RaftServerProtocol)
+        Proxy.newProxyInstance(
+            StandaloneRaftServer.class.getClassLoader(),
+            new Class<?>[] {RaftServerProtocol.class},
+            (proxy, method, arguments) -> {
+              if (method.getName().startsWith("register") && arguments.length == 1) {
+                handlers.put(
+                    method.getName(), (Function<Object, CompletableFuture<Object>>) arguments[0]);
+              } else {
+                sent.merge(method.getName(), 1, Integer::sum);
+                if (arguments != null
+                    && arguments[arguments.length - 1] instanceof AppendRequest append) {
+                  sentCommitIndexes.merge((MemberId) arguments[0], append.commitIndex(), Math::max);
+                }
+              }
+              if (method.getReturnType() != CompletableFuture.class) {
+                return null;
+              }
+              Object answer = answers.get(method.getName());
+              if (answer instanceof Exception none) {
+                return CompletableFuture.failedFuture(none);
+              }
+              return answer == null
+                  ? new CompletableFuture<>()
+                  : CompletableFuture.completedFuture(answer);
+            });
+  }
+
+  /**
+   * From now on A and B answer so to such requests, or fail so; all others are under way for ever.
+   */
+  void stubResponse(String what, Object answer) {
+    answers.put(what, answer);
+  }
+
+  int sentCount(String what) {
+    return sent.getOrDefault(what, 0);
+  }
+
+  /** Up to which entry this server, as a leader, told another one that it is committed. */
+  long commitIndexSentTo(String member) {
+    return sentCommitIndexes.getOrDefault(MemberId.from(member), 0L);
+  }
+
+  private Object ask(String handler, Object request) throws Exception {
+    return handlers.get(handler).apply(request).get(5, TimeUnit.SECONDS);
+  }
+
+  boolean grantsVote(String candidate, long term) throws Exception {
+    VoteResponse answer =
+        (VoteResponse)
+            ask(
+                "registerVoteHandler",
+                VoteRequest.builder()
+                    .withTerm(term)
+                    .withCandidate(MemberId.from(candidate))
+                    .withLastLogIndex(1_000)
+                    .withLastLogTerm(term)
+                    .build());
+    return answer.voted();
+  }
+
+  boolean grantsPreVote(String candidate, long term) throws Exception {
+    PollResponse answer =
+        (PollResponse)
+            ask(
+                "registerPollHandler",
+                PollRequest.builder()
+                    .withTerm(term)
+                    .withCandidate(MemberId.from(candidate))
+                    .withLastLogIndex(1_000)
+                    .withLastLogTerm(term)
+                    .build());
+    return answer.accepted();
+  }
+
+  AppendResponse append(
+      String leader, long term, long previous, long previousTerm, List<RaftLogEntry> entries)
+      throws Exception {
+    return append(leader, term, previous, previousTerm, entries, 0);
+  }
+
+  AppendResponse append(
+      String leader,
+      long term,
+      long previous,
+      long previousTerm,
+      List<RaftLogEntry> entries,
+      long committed)
+      throws Exception {
+    return (AppendResponse)
+        ask(
+            "registerAppendHandler",
+            AppendRequest.builder()
+                .withTerm(term)
+                .withLeader(MemberId.from(leader))
+                .withPrevLogIndex(previous)
+                .withPrevLogTerm(previousTerm)
+                .withEntries(entries)
+                .withCommitIndex(committed)
+                .build());
+  }
+
+  /** Entries that open a session and let it propose: each one's text is its index. */
+  List<RaftLogEntry> proposals(long term, int count) {
+    List<RaftLogEntry> entries = new ArrayList<>();
+    byte[] config = Serializer.using(type.namespace()).encode(new ServiceConfig());
+    entries.add(
+        new OpenSessionEntry(
+            term,
+            TIME,
+            "A",
+            StateMachineServiceType.NAME,
+            StateMachineServiceType.NAME,
+            config,
+            ReadConsistency.LINEARIZABLE,
+            SESSION_MILLIS,
+            SESSION_MILLIS));
+    for (int index = 2; index <= count; index++) {
+      byte[] text = String.valueOf(index).getBytes(StandardCharsets.UTF_8);
+      entries.add(
+          new CommandEntry(
+              term,
+              TIME,
+              1,
+              index - 1,
+              PrimitiveOperation.operation(StateMachineService.APPLY, text)));
+    }
+    return entries;
+  }
+
+  /** Tells who the members are: the same as ever. */
+  ConfigureResponse configure(String leader, long term) throws Exception {
+    Configuration members = configuration();
+    return (ConfigureResponse)
+        ask(
+            "registerConfigureHandler",
+            ConfigureRequest.builder()
+                .withTerm(term)
+                .withLeader(MemberId.from(leader))
+                .withIndex(members.index())
+                .withTime(members.time())
+                .withMembers(members.members())
+                .build());
+  }
+
+  /** Sends a snapshot, in one piece. */
+  InstallResponse install(String leader, long term, long index, byte[] data) throws Exception {
+    return (InstallResponse)
+        ask(
+            "registerInstallHandler",
+            InstallRequest.builder()
+                .withTerm(term)
+                .withLeader(MemberId.from(leader))
+                .withIndex(index)
+                .withTimestamp(TIME)
+                .withVersion(1)
+                .withOffset(0)
+                .withData(data)
+                .withComplete(true)
+                .build());
+  }
+
+  /** Takes a snapshot; what else has to happen for it to count is up to the test. */
+  CompletableFuture<Void> takeSnapshot() {
+    return taker.requestSnapshot(() -> {});
+  }
+
+  void tick() throws TimeoutException {
+    new ServerThread(context).runAndWait(taker::tick, Duration.ofSeconds(10));
+  }
+
+  void heartbeat(String leader, long term) throws Exception {
+    append(leader, term, 0, 0, List.of());
+  }
+
+  @Override
+  public void close() {
+    try {
+      new ServerThread(context)
+          .runAndWait(
+              () -> {
+                context.getCluster().close();
+                context.close();
+              },
+              Duration.ofSeconds(10));
+    } catch (TimeoutException e) {
+      throw new IllegalStateException(e);
+    }
+    ledgers.close();
+  }
+}

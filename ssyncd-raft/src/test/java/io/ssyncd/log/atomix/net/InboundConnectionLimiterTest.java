@@ -1,0 +1,89 @@
+package io.ssyncd.log.atomix.net;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import org.junit.jupiter.api.Test;
+
+/** Who has to go when more come than may wait. */
+class InboundConnectionLimiterTest {
+  private static final int FLOOD = 100 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
+
+  private final NetCounters counters = new NetCounters();
+  private final InboundConnectionLimiter lobby =
+      new InboundConnectionLimiter(counters, new RejectedPeerLog("b"));
+
+  private EmbeddedChannel from(String address) {
+    EmbeddedChannel channel =
+        new EmbeddedChannel() {
+          @Override
+          protected SocketAddress remoteAddress0() {
+            return new InetSocketAddress(address, 1);
+          }
+        };
+    lobby.onAccepted(channel);
+    return channel;
+  }
+
+  @Test
+  void handshakingConnectionSurvivesFloodOfIdleConnections() {
+    EmbeddedChannel member = from("127.0.0.1");
+    lobby.onFirstBytes(member);
+    for (int i = 0; i < FLOOD; i++) {
+      from("127.0.0.1");
+    }
+    assertThat(member.isOpen()).isTrue();
+    assertThat(lobby.openChannels())
+        .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE + 1);
+    assertThat(counters.snapshot())
+        .containsEntry(
+            "too_many_connections",
+            (long) FLOOD - InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
+    assertThat(lobby.onHandshakeCompleted(member, "a")).isNull();
+  }
+
+  @Test
+  void handshakingConnectionSurvivesHandshakeFloodFromAnotherAddress() {
+    EmbeddedChannel member = from("127.0.0.1");
+    lobby.onFirstBytes(member);
+    for (int i = 0; i < FLOOD; i++) {
+      lobby.onFirstBytes(from("127.0.0.9"));
+    }
+    assertThat(member.isOpen()).isTrue();
+    assertThat(lobby.openChannels())
+        .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
+  }
+
+  /** Of one address somebody has to go, but never who has just come: there is always a chance. */
+  @Test
+  void neverEvictsNewestConnection() {
+    for (int i = 0; i < FLOOD; i++) {
+      EmbeddedChannel newest = from("127.0.0.1");
+      assertThat(newest.isOpen()).isTrue();
+      lobby.onFirstBytes(newest);
+      assertThat(newest.isOpen()).isTrue();
+    }
+    assertThat(lobby.openChannels())
+        .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
+  }
+
+  /** Where each comes from another address, the draw is among all. */
+  @Test
+  void evictsRandomlyWhenAllAddressesDiffer() {
+    int stayed = 0;
+    for (int i = 0; i < 100; i++) {
+      EmbeddedChannel member = from("10.1.0." + i);
+      lobby.onFirstBytes(member);
+      for (int other = 0;
+          other < InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE / 8;
+          other++) {
+        lobby.onFirstBytes(from("10.2." + i + "." + other));
+      }
+      stayed += member.isOpen() ? 1 : 0;
+    }
+    // Seven of eight are expected: hardly ever less than half.
+    assertThat(stayed).isGreaterThan(50);
+  }
+}

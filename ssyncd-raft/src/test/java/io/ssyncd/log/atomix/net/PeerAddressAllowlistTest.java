@@ -1,0 +1,40 @@
+package io.ssyncd.log.atomix.net;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import org.junit.jupiter.api.Test;
+
+class PeerAddressAllowlistTest {
+  private final Queue<Runnable> resolver = new ArrayDeque<>();
+
+  private static EmbeddedChannel from(String address) {
+    return new EmbeddedChannel() {
+      @Override
+      protected SocketAddress remoteAddress0() {
+        return new InetSocketAddress(address, 1);
+      }
+    };
+  }
+
+  @Test
+  void memberHostnameStaysAllowedDuringDnsRefresh() {
+    MemberAddressBook members =
+        new MemberAddressBook(Map.of("b", new TransportIdentity.Endpoint("localhost", 1)));
+    PeerAddressAllowlist allowed = new PeerAddressAllowlist("a", List.of(), members, resolver::add);
+    allowed.refreshAddresses();
+    resolver.remove().run();
+    assertThat(allowed.rejectionFor(from("127.0.0.1"))).isNull();
+
+    assertThat(allowed.rejectionFor(from("192.0.2.1"))).isNotNull();
+
+    assertThat(resolver).as("it is looked up anew").hasSize(1);
+    assertThat(allowed.rejectionFor(from("127.0.0.1"))).isNull();
+  }
+}

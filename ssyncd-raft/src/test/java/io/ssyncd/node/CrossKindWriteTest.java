@@ -1,0 +1,89 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.Entry.Operation;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A sink that writes records of another kind as its own: here kernel tables those of a farm. */
+class CrossKindWriteTest extends PromotionFixture {
+  private static final Scope FARM = Scope.farm("f1");
+
+  @BeforeEach
+  void feeds() {
+    cluster.feeds = List.of(F1, Feed.RECENT);
+  }
+
+  private ScriptedEndpoint tables(String of) {
+    ScriptedEndpoint tables = cluster.endpoint(of, Feed.RECENT);
+    tables.takesIn = Set.of(FARM);
+    return tables;
+  }
+
+  @Test
+  void farmCountsAsWrittenByAnotherSinkUntilThatFeedStops() throws Exception {
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    ScriptedEndpoint farm = cluster.f1("b");
+    assertThat(farm.elsewhere.test(FARM)).isFalse();
+    tables("b");
+    assertThat(farm.elsewhere.test(FARM)).isTrue();
+    assertThat(farm.elsewhere.test(Scope.farm("f2"))).isFalse();
+
+    cluster.node("a").execute(new Operation.StopFeed(Feed.RECENT)).get(10, TimeUnit.SECONDS);
+    await().atMost(PATIENCE).until(() -> !farm.elsewhere.test(FARM));
+  }
+
+  @Test
+  void sinkExcludedFromPromotionDoesNotCountAsWritingTheFarm() throws Exception {
+    cluster.order = List.of(Kind.HTTP);
+    cluster.startAll();
+    tables("b");
+    assertThat(cluster.f1("b").elsewhere.test(FARM)).isFalse();
+  }
+
+  @Test
+  void recentTableFilledOnlyFromFarmSessionsCanBeWritten() throws Exception {
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.awaitCount("b", 1);
+    WriteRequest request =
+        new WriteRequest(Set.of(Kind.RECENT), Scope.table("T"), true, false, false);
+    assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors())
+        .singleElement()
+        .asString()
+        .contains("no records")
+        .endsWith("recent T");
+    tables("b");
+    assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors()).isEmpty();
+  }
+
+  @Test
+  void standbySyncWritesChangedFarmSessionsToRecentTables() throws Exception {
+    cluster.materialise =
+        new NodeConfig.Materialise(
+            Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);
+    cluster.startAll();
+    ScriptedEndpoint tables = tables("b");
+    cluster.electAndAwaitIngest("a");
+    await().atMost(PATIENCE).until(() -> tables.count("wrote") > 0);
+    cluster.f1("a").putRecord(session("k", 1));
+    await()
+        .atMost(PATIENCE)
+        .until(() -> tables.orders.stream().anyMatch(each -> each.scopes().contains(FARM)));
+  }
+}

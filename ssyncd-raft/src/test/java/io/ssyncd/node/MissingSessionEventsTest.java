@@ -1,0 +1,222 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.F2;
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.members.FarmHealth;
+import io.ssyncd.node.members.FarmHealth.Problem;
+import io.ssyncd.node.members.MemberStatusCodec;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A node that cannot hear its Pound does not go on leading while another can. */
+class MissingSessionEventsTest {
+  @TempDir Path directory;
+  TestCluster cluster;
+
+  @AfterEach
+  void end() {
+    cluster.close();
+  }
+
+  private void start(String... names) throws Exception {
+    cluster = new TestCluster(directory, names);
+    cluster.startAll();
+  }
+
+  @Test
+  void leaderHandsOverWhenPoundSendsNoSessionEvents() throws Exception {
+    start("a", "b", "c");
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.awaitCounts(1);
+    cluster.f1("a").sendsNoEvents = true;
+    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
+    String successor = cluster.log.leader();
+    cluster.awaitState(successor, NodeState.INGESTING);
+    cluster.awaitState("a", NodeState.FOLLOWER);
+    cluster.f1(successor).putRecord(session("l", 1));
+    cluster.awaitCounts(2);
+    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    assertThat(cluster.log.transfers()).containsExactly(successor);
+  }
+
+  @Test
+  void memberWithoutPoundOrSessionEventsIsNotChosenAsSuccessor() throws Exception {
+    start("a", "b", "c", "d");
+    cluster.f1("b").sendsNoEvents = true;
+    cluster.f1("d").unreachable = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
+    awaitPublishedHealth("d", health -> health.problems().containsValue(Problem.AWAY));
+    cluster.f1("a").sendsNoEvents = true;
+    cluster.awaitState("c", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("c");
+  }
+
+  @Test
+  void leaderStaysAndWarnsWhenNoPoundSendsSessionEvents() throws Exception {
+    start("a", "b", "w");
+    cluster.f1("b").sendsNoEvents = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
+    cluster.f1("a").sendsNoEvents = true;
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.awaitCounts(1);
+    assertThat(cluster.log.transfers()).isEmpty();
+    assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
+    cluster.f1("b").sendsNoEvents = false;
+    cluster.awaitState("b", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("b");
+  }
+
+  @Test
+  void retriesFailedHandover() throws Exception {
+    start("a", "b", "c");
+    cluster.electAndAwaitIngest("a");
+    cluster.log.refuseTransfers(true);
+    cluster.f1("a").sendsNoEvents = true;
+    await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
+    assertThat(cluster.hasWarning("a", WarningCode.DEAF_LEADS)).isTrue();
+    cluster.log.refuseTransfers(false);
+    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
+  }
+
+  @Test
+  void handsOverOnlyToMemberWithMoreHealthyFarms() throws Exception {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(F1, F2);
+    cluster.startAll();
+    cluster.endpoint("b", F2).sendsNoEvents = true;
+    cluster.endpoint("c", F2).unreachable = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
+    awaitPublishedHealth("c", health -> health.problems().containsValue(Problem.AWAY));
+    cluster.f1("a").sendsNoEvents = true;
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    assertThat(cluster.log.transfers()).isEmpty();
+    cluster.endpoint("a", F2).unreachable = true;
+    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
+  }
+
+  @Test
+  void leadershipStaysWithVipHolderWithoutTrackFile() throws Exception {
+    InetAddress vip = InetAddress.getByName("10.99.0.1");
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.vip = List.of(vip);
+    cluster.usesTrackFile = false;
+    cluster.addresses.get("a").add(vip);
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").sendsNoEvents = true;
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    assertThat(cluster.log.transfers()).isEmpty();
+    cluster.addresses.get("b").add(vip);
+    cluster.awaitState("b", NodeState.INGESTING);
+  }
+
+  @Test
+  void doesNotHandBackToVipHolderWithoutSessionEvents() throws Exception {
+    InetAddress vip = InetAddress.getByName("10.99.0.1");
+    cluster = new TestCluster(directory, "a", "b");
+    cluster.vip = List.of(vip);
+    cluster.addresses.get("a").add(vip);
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").sendsNoEvents = true;
+    cluster.awaitState("b", NodeState.VERIFIED);
+    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.VIP_ELSEWHERE));
+    assertThat(cluster.log.transfers()).containsExactly("b");
+    cluster.f1("a").sendsNoEvents = false;
+    cluster.awaitState("a", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("b", "a");
+  }
+
+  @Test
+  void manualHandoverPicksMemberThatReceivesSessionEvents() throws Exception {
+    start("a", "b", "c");
+    cluster.f1("b").sendsNoEvents = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
+    cluster.node("a").transfer(null).get();
+    assertThat(cluster.log.leader()).isEqualTo("c");
+  }
+
+  /** It gave leadership back, and nobody had served meanwhile. */
+  @Test
+  void refusesHandoverToMemberThatCannotServe() throws Exception {
+    start("a", "b");
+    cluster.f1("b").unreachable = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.AWAY));
+    assertThatExceptionOfType(ExecutionException.class)
+        .isThrownBy(() -> cluster.node("a").transfer(null).get())
+        .withCauseInstanceOf(LogUnavailableException.class)
+        .withMessageMatching(".*\\bb .*http f1: .*not reachable.*");
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  /** Many start the Pound of a standby only once that leads. */
+  @Test
+  void allowsManualHandoverToMemberWithoutPoundIfNoTrackFileIsUsed() throws Exception {
+    cluster = new TestCluster(directory, "a", "b");
+    cluster.usesTrackFile = false;
+    cluster.startAll();
+    cluster.f1("b").unreachable = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.AWAY));
+    cluster.node("a").transfer(null).get();
+    assertThat(cluster.log.leader()).isEqualTo("b");
+  }
+
+  /** For a leader that is closed or taken out, or whose disk is full. */
+  @Test
+  void ranksSuccessorsBySessionEventHealthThenLogProgress() throws Exception {
+    start("a", "b", "c");
+    cluster.f1("c").sendsNoEvents = true;
+    cluster.electAndAwaitIngest("a");
+    awaitPublishedHealth("c", health -> health.problems().containsValue(Problem.DEAF));
+    await().atMost(PATIENCE).until(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
+    cluster.f1("c").sendsNoEvents = false;
+    awaitPublishedHealth("c", health -> !health.problems().containsValue(Problem.DEAF));
+    cluster.log.cut("b");
+    cluster.f1("a").putRecord(session("k", 1));
+    await().atMost(PATIENCE).until(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
+  }
+
+  /** The worse one first. */
+  private List<String> rankedWorstFirst(String... names) {
+    return cluster.logs.get("a").members().stream()
+        .filter(member -> List.of(names).contains(member.name()))
+        .sorted(cluster.logs.get("a").successorOrder())
+        .map(LogMember::name)
+        .toList();
+  }
+
+  /** Waits until the others can know what a member hears. */
+  private void awaitPublishedHealth(String member, Predicate<FarmHealth> what) {
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () ->
+                cluster.logs.get("a").members().stream()
+                    .filter(known -> known.name().equals(member))
+                    .map(known -> MemberStatusCodec.decode(known.notice()))
+                    .anyMatch(notice -> notice != null && what.test(notice.health())));
+  }
+}

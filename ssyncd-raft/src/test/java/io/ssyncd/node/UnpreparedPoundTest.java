@@ -1,0 +1,175 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.node.members.FarmHealth.Problem;
+import io.ssyncd.node.members.MemberStatusCodec;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A Pound that would get nothing of what is replicated is known before it has to serve. */
+class UnpreparedPoundTest {
+  private static final Warning WHY =
+      new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");
+
+  @TempDir Path directory;
+  private TestCluster cluster;
+
+  @AfterEach
+  void end() {
+    cluster.close();
+  }
+
+  private void start(String... names) throws Exception {
+    cluster = new TestCluster(directory, names);
+    cluster.startAll();
+  }
+
+  /** Waits until the others can know it. */
+  private void makeUnprepared(String member) {
+    cluster.f1(member).unprepared = WHY;
+    await().atMost(PATIENCE).until(() -> problem(member) == Problem.UNPREPARED);
+  }
+
+  private Problem problem(String member) {
+    return cluster.logs.get("a").members().stream()
+        .filter(known -> known.name().equals(member))
+        .map(known -> MemberStatusCodec.decode(known.notice()).health().problems().get("f1"))
+        .filter(Objects::nonNull) // the others may not have heard of it yet
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** The worse one first. */
+  private List<String> sortedWorstSuccessorFirst(String... names) {
+    return cluster.logs.get("a").members().stream()
+        .filter(member -> List.of(names).contains(member.name()))
+        .sorted(cluster.logs.get("a").successorOrder())
+        .map(LogMember::name)
+        .toList();
+  }
+
+  @Test
+  void unpreparedFollowerWarnsImmediatelyAndOtherMembersReportIt() throws Exception {
+    start("a", "b", "c");
+    cluster.electAndAwaitIngest("a");
+    await().atMost(PATIENCE).until(() -> cluster.node("b").status().warnings().isEmpty());
+    cluster.f1("b").unprepared = WHY;
+    assertThat(cluster.node("b").status().warnings()).contains(WHY);
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNPREPARED));
+    assertThat(cluster.node("a").status().warnings())
+        .filteredOn(warning -> warning.code().equals("member-unprepared"))
+        .singleElement()
+        .satisfies(
+            warning -> assertThat(warning.text()).contains("failover to b,", "sessions of f1"));
+    cluster.f1("b").unprepared = null;
+    await().atMost(PATIENCE).until(() -> cluster.node("a").status().warnings().isEmpty());
+  }
+
+  /** The address comes to who can write the sessions, without a stay where they are refused. */
+  @Test
+  void unpreparedNewLeaderTransfersLeadershipBeforeTakingTheVip() throws Exception {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.gate = NodeConfig.Gate.STRICT;
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.awaitCounts(1);
+    makeUnprepared("b");
+    cluster.f1("b").refusals = 1;
+    cluster.f1("b").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
+    cluster.log.refuseTransfers(true);
+
+    cluster.log.crash("a");
+    cluster.log.elect("b");
+    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    await().atMost(PATIENCE).until(() -> trackWhy("b").matches(".*another member.*http f1: .*"));
+    assertThat(cluster.track("b")).isEqualTo("-254");
+
+    cluster.log.refuseTransfers(false);
+    await().atMost(PATIENCE).until(() -> cluster.track("c").equals("100"));
+    assertThat(cluster.track("b")).isEqualTo("-254");
+    assertThat(cluster.log.leader()).isEqualTo("c");
+    assertThat(cluster.log.transfers()).containsOnly("c");
+  }
+
+  private String trackWhy(String member) {
+    return cluster.node(member).status().address().trackWhy();
+  }
+
+  /** It is dead, mostly, though it seems to be in reach for a moment. */
+  @Test
+  void leadershipIsNotTransferredToThePreviousLeader() throws Exception {
+    start("a", "b", "c");
+    cluster.electAndAwaitIngest("a");
+    makeUnprepared("b");
+    cluster.log.elect("b");
+    cluster.awaitState("c", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("c");
+  }
+
+  @Test
+  void unpreparedLeaderTransfersLeadershipOnlyToAPreparedMember() throws Exception {
+    start("a", "b", "c");
+    cluster.electAndAwaitIngest("a");
+    makeUnprepared("c");
+    makeUnprepared("a");
+    cluster.awaitState("b", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("b");
+    makeUnprepared("b");
+    await()
+        .during(Duration.ofMillis(500))
+        .atMost(PATIENCE)
+        .until(() -> cluster.node("b").status().state() == NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("b");
+    assertThat(cluster.node("b").status().warnings()).contains(WHY);
+
+    cluster.f1("a").unprepared = null;
+    cluster.awaitState("a", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("b", "a");
+  }
+
+  @Test
+  void unpreparedVipHolderKeepsLeadershipWithoutATrackFile() throws Exception {
+    InetAddress vip = InetAddress.getByName("10.99.0.1");
+    cluster = new TestCluster(directory, "a", "b");
+    cluster.vip = List.of(vip);
+    cluster.usesTrackFile = false;
+    cluster.addresses.get("a").add(vip);
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    makeUnprepared("a");
+    await()
+        .during(Duration.ofMillis(500))
+        .atMost(PATIENCE)
+        .until(() -> "a".equals(cluster.log.leader()));
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void preparedMemberIsPreferredAsSuccessorEvenIfItLags() throws Exception {
+    start("a", "b", "c", "d");
+    cluster.electAndAwaitIngest("a");
+    cluster.log.cut("c");
+    cluster.f1("a").putRecord(session("k", 1));
+    cluster.awaitCount("b", 1);
+    cluster.f1("d").sendsNoEvents = true;
+    await().atMost(PATIENCE).until(() -> problem("d") == Problem.DEAF);
+    makeUnprepared("b");
+    assertThat(sortedWorstSuccessorFirst("b", "c", "d")).containsExactly("d", "b", "c");
+
+    cluster.log.heal("c");
+    cluster.node("a").transfer(null).get();
+    assertThat(cluster.log.leader()).isEqualTo("c");
+  }
+}

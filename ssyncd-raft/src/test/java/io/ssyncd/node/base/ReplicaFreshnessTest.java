@@ -1,0 +1,46 @@
+package io.ssyncd.node.base;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.Role;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ReplicaFreshnessTest {
+  private static final LogStatus ALONE = new LogStatus(Role.FOLLOWER, null, 3, 9, 9, false);
+  private static final LogStatus CURRENT = new LogStatus(Role.FOLLOWER, "b", 3, 9, 9, true);
+
+  @TempDir Path directory;
+
+  @Test
+  void startWithoutAQuorumDoesNotResetTheReplicaAge() throws Exception {
+    FileTime yesterday = FileTime.from(Instant.now().minus(Duration.ofDays(1)));
+    Files.write(directory.resolve("current"), new byte[0]);
+    Files.setLastModifiedTime(directory.resolve("current"), yesterday);
+    try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
+      ReplicaFreshness first = new ReplicaFreshness(data);
+      first.update(ALONE, 9);
+      first.saveIfDue();
+      assertThat(new ReplicaFreshness(data).ageMs()).isGreaterThan(Duration.ofHours(23).toMillis());
+      assertThat(new ReplicaFreshness(data).index()).isZero();
+    }
+  }
+
+  @Test
+  void replicaAgeAndIndexSurviveARestart() throws Exception {
+    try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
+      ReplicaFreshness first = new ReplicaFreshness(data);
+      assertThat(first.ageMs()).isGreaterThan(Duration.ofDays(365).toMillis());
+      first.update(CURRENT, 8);
+      first.saveIfDue();
+      assertThat(new ReplicaFreshness(data).ageMs()).isLessThan(Duration.ofHours(1).toMillis());
+      assertThat(new ReplicaFreshness(data).index()).isEqualTo(8);
+    }
+  }
+}

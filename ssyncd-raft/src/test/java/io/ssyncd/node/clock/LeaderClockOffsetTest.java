@@ -1,0 +1,211 @@
+package io.ssyncd.node.clock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.FarmHealth;
+import io.ssyncd.node.members.MemberStatusMessage;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class LeaderClockOffsetTest {
+  private static final Duration ERROR = Duration.ofMillis(2);
+
+  private long wallMs = 1_800_000_000_000L;
+  private long steadyMs = 5_000;
+  private final List<Long> reportedOffsetsMs = new ArrayList<>();
+
+  /** How long this thread waits for the processor before each of the next readings of the wall. */
+  private final Deque<Duration> pauses = new ArrayDeque<>();
+
+  private final HostClock host =
+      new HostClock(this::wall, () -> TimeUnit.MILLISECONDS.toNanos(steadyMs));
+  private final LeaderClockOffset clock = new LeaderClockOffset(host, this::recordOffset);
+
+  private long wall() {
+    Duration pause = pauses.poll();
+    if (pause != null) {
+      advanceClocks(pause);
+    }
+    return wallMs;
+  }
+
+  private void recordOffset() {
+    reportedOffsetsMs.add(clock.aheadMs());
+  }
+
+  private static ClusterMemberView.MemberInfo member(
+      String name, Role role, NodeState state, Duration ahead) {
+    return member(name, role, state, new ClockOffset(ahead, ERROR));
+  }
+
+  private static ClusterMemberView.MemberInfo member(
+      String name, Role role, NodeState state, ClockOffset estimate) {
+    MemberStatusMessage notice =
+        new MemberStatusMessage(
+            1,
+            state,
+            false,
+            false,
+            0,
+            FarmHealth.GOOD,
+            new TreeMap<>(),
+            0,
+            null,
+            Set.of(),
+            new TreeMap<>(),
+            new TreeMap<>());
+    return new ClusterMemberView.MemberInfo(
+        new LogMember(name, "10.0.0.1:7777", false, true, role, true, estimate, null), notice);
+  }
+
+  private void observeIngestingLeader(String name, Duration ahead) {
+    clock.update(List.of(member(name, Role.LEADER, NodeState.INGESTING, ahead)), "me");
+  }
+
+  private void observeEstimate(int aheadMs, int errorMs) {
+    ClockOffset estimate = new ClockOffset(Duration.ofMillis(aheadMs), Duration.ofMillis(errorMs));
+    clock.update(List.of(member("a", Role.LEADER, NodeState.INGESTING, estimate)), "me");
+  }
+
+  private void observeNoLeader(String former, Duration ahead) {
+    clock.update(List.of(member(former, Role.FOLLOWER, NodeState.FOLLOWER, ahead)), "me");
+  }
+
+  private void advanceClocks(Duration time) {
+    wallMs += time.toMillis();
+    steadyMs += time.toMillis();
+  }
+
+  @Test
+  void usesTheClockOffsetOfTheIngestingLeader() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    assertThat(clock.aheadMs()).isEqualTo(30_000);
+    observeIngestingLeader("b", Duration.ofSeconds(-2));
+    assertThat(clock.aheadMs()).isEqualTo(-2_000);
+    assertThat(reportedOffsetsMs).containsExactly(30_000L, -2_000L);
+  }
+
+  @Test
+  void ignoresTheClockOfALeaderThatIsNotIngestingYet() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    clock.update(List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
+    assertThat(clock.aheadMs()).isEqualTo(30_000);
+  }
+
+  @Test
+  void offsetWithinTheMeasurementErrorCountsAsZero() {
+    observeIngestingLeader("a", LeaderClockOffset.MIN_CORRECTION);
+    assertThat(clock.aheadMs()).isZero();
+    assertThat(reportedOffsetsMs).isEmpty();
+  }
+
+  @Test
+  void ignoresSmallChangesOfTheOffsetEstimate() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    observeIngestingLeader("a", Duration.ofMillis(30_004));
+    assertThat(reportedOffsetsMs).containsExactly(30_000L);
+    observeIngestingLeader("a", Duration.ofMillis(30_006));
+    assertThat(reportedOffsetsMs).containsExactly(30_000L, 30_006L);
+  }
+
+  @Test
+  void remembersTheFormerLeadersClockAcrossClockSteps() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    advanceClocks(Duration.ofHours(1));
+    // Somebody sets it right when it has come back.
+    observeNoLeader("a", Duration.ZERO);
+    assertThat(clock.aheadMs()).isEqualTo(30_000);
+    wallMs += 10_000;
+    observeNoLeader("a", Duration.ofSeconds(-10));
+    assertThat(clock.aheadMs()).as("ours was set 10 s forward").isEqualTo(20_000);
+  }
+
+  @Test
+  void offsetIsZeroAfterSwitchingToTheLocalClock() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    clock.switchToLocalClock();
+    observeNoLeader("a", Duration.ofSeconds(30));
+    assertThat(clock.aheadMs()).isZero();
+    observeIngestingLeader("b", Duration.ofSeconds(3));
+    assertThat(clock.aheadMs()).isEqualTo(3_000);
+  }
+
+  /** What it stamped before is right as it is, what it stamps now is an hour off. */
+  @Test
+  void appliesNoCorrectionAfterTheLeadersClockWasStepped() {
+    observeIngestingLeader("a", Duration.ZERO);
+    advanceClocks(Duration.ofSeconds(1));
+    observeIngestingLeader("a", Duration.ofHours(1));
+    assertThat(clock.aheadMs()).isZero();
+    observeIngestingLeader("a", Duration.ofHours(1));
+    assertThat(clock.aheadMs()).isZero();
+    observeIngestingLeader("b", Duration.ofSeconds(3));
+    assertThat(clock.aheadMs()).as("of the next one").isEqualTo(3_000);
+  }
+
+  /** Offsets of 165 and 298 ms were seen among members of one host, when it was busy. */
+  @Test
+  void threadPauseBetweenClockReadingsDoesNotChangeTheOffset() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    pauses.addAll(List.of(Duration.ofMillis(165), Duration.ofMillis(298)));
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    assertThat(pauses).isEmpty();
+    for (int i = 0; i < 20; i++) {
+      pauses.add(Duration.ofMillis(100));
+    }
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    pauses.clear();
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    assertThat(reportedOffsetsMs).containsExactly(30_000L);
+  }
+
+  @Test
+  void localClockStepAdjustsTheOffset() {
+    observeIngestingLeader("a", Duration.ofSeconds(30));
+    wallMs += 10_000;
+    observeIngestingLeader("a", Duration.ofSeconds(20));
+    assertThat(clock.aheadMs()).isEqualTo(20_000);
+  }
+
+  /** The rows were written anew, and anew once more when the host was quiet again. */
+  @Test
+  void ignoresALessPreciseEstimate() {
+    observeEstimate(28, 2);
+    for (int i = 0; i < 50; i++) {
+      advanceClocks(Duration.ofSeconds(1));
+      observeEstimate(5, 26);
+    }
+    observeEstimate(29, 2);
+    assertThat(reportedOffsetsMs).containsExactly(28L);
+  }
+
+  /** Clocks drift apart, and then the worse one may be the better. */
+  @Test
+  void acceptsALessPreciseEstimateAfterThePreciseOneExpires() {
+    observeEstimate(28, 2);
+    advanceClocks(LeaderClockOffset.ESTIMATE_RETENTION);
+    observeEstimate(5, 26);
+    assertThat(reportedOffsetsMs).containsExactly(28L, 0L);
+  }
+
+  @Test
+  void acceptsALessPreciseEstimateThatContradictsThePreciseOne() {
+    observeEstimate(28, 2);
+    advanceClocks(Duration.ofSeconds(1));
+    observeEstimate(100, 26);
+    assertThat(reportedOffsetsMs).containsExactly(28L, 100L);
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.node.feed;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.table.SessionTable;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.Test;
+
+class FollowerTrafficDetectorTest {
+  private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
+  private final LocalFeed feed =
+      new LocalFeed(
+          F1, pound, null, new NodeLoop("timer"), TestCluster.PATIENCE, new FeedCounters());
+  private final FollowerTrafficDetector traffic = new FollowerTrafficDetector(Duration.ZERO);
+
+  private void window(boolean busy) {
+    if (busy) {
+      pound.seen.incrementAndGet();
+    }
+    traffic.tick(false, List.of(feed));
+  }
+
+  @Test
+  void warnsAfterSessionChangesInConsecutiveWindows() {
+    window(true);
+    window(true);
+    window(true);
+    assertThat(traffic.warning()).isNull();
+    window(true);
+    assertThat(traffic.warning()).isNotNull();
+    assertThat(traffic.warning().text()).contains("f1");
+    traffic.tick(true, List.of(feed));
+    assertThat(traffic.warning()).isNull();
+  }
+
+  @Test
+  void isolatedBurstsDoNotCountAsTraffic() {
+    for (int i = 0; i < 20; i++) {
+      window(i % 3 == 0);
+      assertThat(traffic.warning()).isNull();
+    }
+  }
+
+  /** That of an operator was, if it took longer than the windows. */
+  @Test
+  void changesDuringASinkWriteDoNotCountAsTraffic() {
+    pound.gate = new CountDownLatch(1);
+    WriteOrder order =
+        new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
+    CancellableTask<?> write = feed.writer().write(order, FeedWriter.Purpose.OPERATOR);
+    for (int i = 0; i < 20; i++) {
+      window(true);
+      assertThat(traffic.warning()).isNull();
+    }
+    write.stop();
+  }
+}

@@ -1,0 +1,114 @@
+package io.ssyncd.node.feed;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Feed;
+import java.time.Duration;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.Test;
+
+class SinkBacklogTest {
+  private static final long SECOND = 1_000_000_000L;
+  private static final long TOTAL = 50_000;
+
+  private final SinkBacklog backlog = new SinkBacklog(Feed.farm("f1"));
+
+  private Readiness at(long nanos) {
+    return backlog.readiness(TOTAL, OptionalLong.empty(), nanos);
+  }
+
+  private void write(long records, long nanos) {
+    backlog.onWriteSucceeded(backlog.onWriteStarted(0), records, nanos);
+    backlog.onWriteEnded();
+  }
+
+  @Test
+  void backlogOfAnUnwrittenSinkContainsAllRecords() {
+    assertThat(at(0).backlog()).isEqualTo(TOTAL);
+    assertThat(at(0).estimate()).isEqualTo(Duration.ofSeconds(10));
+    assertThat(backlog.readiness(0, OptionalLong.empty(), 0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void backlogDuringAWriteCountsRemainingAndNewRecords() {
+    SinkBacklog.Write unused = backlog.onWriteStarted(0);
+    backlog.addChanges(5);
+
+    assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
+  }
+
+  @Test
+  void sinkThatLosesItsContentsDuringAWriteNeedsAnotherWrite() {
+    SinkBacklog.Write write = backlog.onWriteStarted(0);
+    backlog.onContentsLost();
+    backlog.onWriteSucceeded(write, 0, 0);
+    backlog.onWriteEnded();
+    assertThat(at(0).state()).isEqualTo(Readiness.State.CATCHING_UP);
+
+    write(0, 0);
+    assertThat(at(0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void largeBacklogIsReportedImmediatelyAndSmallOneOnlyIfItPersists() {
+    write(0, 0);
+    backlog.addChanges(6_000);
+    assertThat(at(0)).isEqualTo(Readiness.READY);
+    assertThat(at(2 * SECOND).backlog()).isEqualTo(6_000);
+
+    write(0, 0);
+    assertThat(at(3 * SECOND)).isEqualTo(Readiness.READY);
+    backlog.addChanges(24_000);
+    assertThat(at(3 * SECOND).backlog()).isEqualTo(24_000);
+  }
+
+  @Test
+  void afterASnapshotAnyRecordMayBeMissing() {
+    write(0, 0);
+    backlog.onTableReplaced();
+    assertThat(at(0).backlog()).isEqualTo(TOTAL);
+
+    write(0, 0);
+    assertThat(at(0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void theEstimateFollowsTheMeasuredCost() {
+    for (int i = 0; i < 20; i++) {
+      write(1_000, SECOND);
+    }
+    write(1, 60 * SECOND);
+
+    assertThat(backlog.estimateWriteTime(1_000))
+        .isBetween(Duration.ofMillis(990), Duration.ofSeconds(1));
+  }
+
+  @Test
+  void oneStalledWriteDoesNotChangeTheEstimate() {
+    write(600, 2 * SECOND);
+
+    assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofMillis(200));
+  }
+
+  /** A high estimate makes writes start early, so only small writes are left to correct it. */
+  @Test
+  void smallWritesLowerAnEstimateThatIsTooHigh() {
+    write(5_000, 10 * SECOND);
+    assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofSeconds(2));
+
+    for (int i = 0; i < 3; i++) {
+      write(100, SECOND / 25);
+    }
+    assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofMillis(400));
+  }
+
+  @Test
+  void theReadBackIsNotPartOfTheEstimate() {
+    SinkBacklog.Write write = backlog.onWriteStarted(0);
+    Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
+    backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);
+
+    assertThat(backlog.estimateWriteTime(5_000)).isEqualTo(Duration.ofSeconds(2));
+  }
+}

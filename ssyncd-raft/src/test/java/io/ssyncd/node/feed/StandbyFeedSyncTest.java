@@ -1,0 +1,63 @@
+package io.ssyncd.node.feed;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.SessionTable;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** What has to be written from the beginning is not current, though no entry changed it. */
+class StandbyFeedSyncTest {
+  private static final Duration LONG = Duration.ofSeconds(10);
+
+  private final LocalFeed local =
+      new LocalFeed(
+          F1,
+          new ScriptedEndpoint(F1),
+          null,
+          new NodeLoop("timer"),
+          TestCluster.PATIENCE,
+          new FeedCounters());
+  private final StandbyFeedSync feed =
+      new StandbyFeedSync(local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
+
+  private void write() throws Exception {
+    List<ScopeReport> reports =
+        feed.write(new SessionTable(), WriteOrder.Fence.NONE, false)
+            .result()
+            .get(20, TimeUnit.SECONDS);
+    feed.onWriteEnded(reports, Duration.ZERO);
+  }
+
+  @Test
+  void sinkLagsBeforeItsFirstWriteAndAfterItIsEmptied() throws Exception {
+    long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
+    assertThat(feed.lag()).isEqualTo(1);
+    assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();
+    write();
+    assertThat(feed.lag()).isZero();
+    assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
+
+    feed.onEmptied(Set.of(), later);
+    assertThat(feed.lag()).isZero();
+    feed.onEmptied(Set.of(Scope.farm("f1")), later);
+    feed.onEmptied(Set.of(Scope.farm("f1")), later);
+    assertThat(feed.lag()).isEqualTo(1);
+    assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
+    assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();
+    write();
+    assertThat(feed.lag()).isZero();
+  }
+}

@@ -1,0 +1,178 @@
+package io.ssyncd.node.members;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.MarkedScopes;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class MemberStatusCodecTest {
+  private static MemberStatusMessage notice(int farms) {
+    TreeMap<String, String> configurations = new TreeMap<>();
+    for (int i = 0; i < farms; i++) {
+      configurations.put("farm-ä-" + i, "0123456789abcdef".repeat(4));
+    }
+    TreeMap<String, FarmHealth.Problem> problems = new TreeMap<>();
+    for (int i = 0; i < Math.min(farms, 40); i++) {
+      problems.put("farm-ä-" + i, FarmHealth.Problem.values()[i % 3]);
+    }
+    return new MemberStatusMessage(
+        1L << 40,
+        NodeState.VERIFIED,
+        true,
+        true,
+        1_700_000_000_000L,
+        new FarmHealth(problems),
+        configurations,
+        farms,
+        marked(farms),
+        Set.of(UpgradeGate.LABELS, 127),
+        new TreeMap<>(Map.of("f1", Bytes.of((byte) 1, (byte) -1), "f2", Bytes.EMPTY)),
+        new TreeMap<>(Map.of(200, Bytes.utf8("its own"))));
+  }
+
+  private static MemberStatusMessage.StateDigest marked(int farms) {
+    TreeMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
+    for (int i = 0; i < Math.min(farms, 40); i++) {
+      scopes.put(Scope.farm("farm-ä-" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
+    }
+    return new MemberStatusMessage.StateDigest(77, "ff00000000000001", true, scopes);
+  }
+
+  @Test
+  void omitsScopesThatDoNotFitAndMarksTheListIncomplete() {
+    TreeMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
+    for (int i = 0; i < 1_000; i++) {
+      scopes.put(Scope.table("T" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
+    }
+    MemberStatusMessage many =
+        new MemberStatusMessage(
+            1,
+            NodeState.FOLLOWER,
+            false,
+            false,
+            1,
+            FarmHealth.GOOD,
+            new TreeMap<>(),
+            0,
+            new MemberStatusMessage.StateDigest(7, "00000000000000ff", true, scopes),
+            Set.of(),
+            new TreeMap<>(),
+            new TreeMap<>());
+    MemberStatusMessage.StateDigest read =
+        MemberStatusCodec.decode(MemberStatusCodec.encode(many)).stateDigest();
+    assertThat(read.scopesComplete()).isFalse();
+    assertThat(read.index()).isEqualTo(7);
+    assertThat(read.digest()).isEqualTo("00000000000000ff");
+    assertThat(read.scopes()).hasSizeBetween(50, 200);
+    assertThat(scopes.entrySet()).containsAll(read.scopes().entrySet());
+  }
+
+  @Test
+  void statusMessageSurvivesEncodingAndDecoding() {
+    assertThat(MemberStatusCodec.decode(MemberStatusCodec.encode(notice(3)))).isEqualTo(notice(3));
+  }
+
+  @Test
+  void farmsThatDoNotFitAreLeftOut() {
+    byte[] bytes = MemberStatusCodec.encode(notice(1_000));
+    assertThat(bytes.length).isLessThanOrEqualTo(ReplicatedLog.MAX_NOTICE_BYTES);
+    assertThat(MemberStatusCodec.decode(bytes).configurations().size()).isBetween(50, 200);
+    assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(notice(1_000).health());
+  }
+
+  @Test
+  void ignoresUnknownFieldsAndStatesOfANewerRelease() {
+    byte[] known = MemberStatusCodec.encode(notice(1));
+    byte[] more = Arrays.copyOf(known, known.length + 5);
+    more[known.length] = (byte) 200;
+    more[known.length + 2] = 2;
+    assertThat(MemberStatusCodec.decode(more)).isEqualTo(notice(1));
+    byte[] strange = known.clone();
+    strange[1 + 3 + 8 + 3] = 'X';
+    assertThat(MemberStatusCodec.decode(strange).state()).isEqualTo(NodeState.FOLLOWER);
+  }
+
+  @Test
+  void missingHealthMeansGoodAndAnUnknownProblemMeansAway() {
+    byte[] bytes = MemberStatusCodec.encode(notice(0));
+    assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(FarmHealth.GOOD);
+    byte[] reasonOfANewerOne = {1, 6, 0, 3, 99, 'f', '1'};
+    assertThat(MemberStatusCodec.decode(reasonOfANewerOne).health().problems())
+        .containsExactly(Map.entry("f1", FarmHealth.Problem.AWAY));
+  }
+
+  /** Its digest is of other lines: the same file would look like another. */
+  @Test
+  void ignoresConfigurationDigestsOfTheFirstRelease() {
+    byte[] ofTheFirst = {1, 5, 0, 5, 2, 'f', '1', 'a', 'b'};
+    assertThat(MemberStatusCodec.decode(ofTheFirst).configurations()).isEmpty();
+    byte[] ofOurs = {1, 11, 0, 5, 2, 'f', '1', 'a', 'b'};
+    assertThat(MemberStatusCodec.decode(ofOurs).configurations())
+        .containsExactly(Map.entry("f1", "ab"));
+  }
+
+  /** As the first release wrote it. */
+  private static final String OF_THE_FIRST_RELEASE =
+      "01010008000000000000004d020009494e47455354494e4703000101090001000400080000018bcfe568000a0008"
+          + "00000000000000050600030166320700110000000000000046ff00000000000001010800130100000000"
+          + "000000039f0000000000000166310500050266316162";
+
+  @Test
+  void firstReleaseMessageListsNoAdditionalRecordFormats() {
+    byte[] bytes = HexFormat.of().parseHex(OF_THE_FIRST_RELEASE);
+    MemberStatusMessage read = MemberStatusCodec.decode(bytes);
+    assertThat(read.supportedFormats()).isEmpty();
+    assertThat(read.appliedIndex()).isEqualTo(77);
+    assertThat(read.state()).isEqualTo(NodeState.INGESTING);
+    assertThat(read.health().problems()).containsExactly(Map.entry("f2", FarmHealth.Problem.DEAF));
+    assertThat(read.stateDigest().scopes()).containsOnlyKeys(Scope.farm("f1"));
+  }
+
+  @Test
+  void decodesTheRecordFormatsThatAMemberSupports() {
+    byte[] labels = {1, 12, 0, 1, 1};
+    assertThat(MemberStatusCodec.decode(labels).supportedFormats())
+        .containsExactly(UpgradeGate.LABELS);
+    byte[] more = {1, 12, 0, 3, 7, 1, (byte) 200};
+    assertThat(MemberStatusCodec.decode(more).supportedFormats())
+        .containsExactly(UpgradeGate.LABELS, 7, 200);
+  }
+
+  @Test
+  void decodingCorruptBytesNeverThrows() {
+    assertThat(MemberStatusCodec.decode(null)).isNull();
+    assertThat(MemberStatusCodec.decode(new byte[0])).isNull();
+    assertThat(MemberStatusCodec.decode(new byte[] {9, 1, 2})).isNull();
+    SplittableRandom random = new SplittableRandom(Long.getLong("ssyncd.seed", System.nanoTime()));
+    byte[] known = MemberStatusCodec.encode(notice(3));
+    for (int i = 0; i < 20_000; i++) {
+      byte[] bytes = Arrays.copyOf(known, random.nextInt(known.length + 1));
+      for (int j = random.nextInt(4); j > 0 && bytes.length > 0; j--) {
+        bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      }
+      MemberStatusMessage unused = MemberStatusCodec.decode(bytes);
+    }
+  }
+
+  @Test
+  void carriesTheReleaseInAFieldOfItsOwn() {
+    byte[] withRelease = {1, 17, 0, 4, 3, '1', '.', '1'};
+
+    MemberStatusMessage read = MemberStatusCodec.decode(withRelease);
+
+    assertThat(read.release()).isEqualTo("1.1");
+    assertThat(MemberStatusCodec.decode(MemberStatusCodec.encode(read)).release()).isEqualTo("1.1");
+    assertThat(MemberStatusCodec.decode(HexFormat.of().parseHex(OF_THE_FIRST_RELEASE)).release())
+        .isNull();
+  }
+}

@@ -1,0 +1,111 @@
+package io.ssyncd.node.vip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The lines are those of keepalived 2.2.7 in these situations. */
+class VrrpStateTrackerTest {
+  private final VrrpStateTracker states = new VrrpStateTracker(List.of());
+
+  private boolean reportState(String name, VrrpState state) {
+    return states.update(new VrrpLine(false, name, state, 100));
+  }
+
+  private void startAsMaster(String... names) {
+    for (String name : names) {
+      reportState(name, VrrpState.BACKUP);
+    }
+    for (String name : names) {
+      reportState(name, VrrpState.MASTER);
+    }
+  }
+
+  @Test
+  void masterStateIsUnknownBeforeTheFirstNotification() {
+    assertThat(states.isAnyMaster()).isNull();
+    reportState("VI_1", VrrpState.BACKUP);
+    assertThat(states.isAnyMaster()).isFalse();
+  }
+
+  @Test
+  void aBriefTimeAsMasterIsRemembered() {
+    reportState("VI_1", VrrpState.BACKUP);
+    assertThat(states.becameMasterWithin(Duration.ofHours(1))).isFalse();
+    reportState("VI_1", VrrpState.MASTER);
+    reportState("VI_1", VrrpState.BACKUP);
+    assertThat(states.becameMasterWithin(Duration.ofHours(1))).isTrue();
+    assertThat(states.becameMasterWithin(Duration.ZERO)).isFalse();
+  }
+
+  @Test
+  void instanceRemovedByAReloadIsNotMaster() {
+    startAsMaster("VI_1", "VI_2");
+    reportState("VI_1", VrrpState.BACKUP);
+    assertThat(states.isAnyMaster()).isTrue();
+    reportState("VI_2", VrrpState.FAULT); // what a reload says of one that is gone
+    assertThat(states.isAnyMaster()).isFalse();
+  }
+
+  @Test
+  void forgetsInstancesMissingAfterAKeepalivedRestart() {
+    startAsMaster("VI_1", "VI_2", "VI_3");
+    reportState("VI_3", VrrpState.FAULT);
+    reportState("VI_1", VrrpState.STOP);
+    reportState("VI_2", VrrpState.STOP);
+    assertThat(states.statesByInstance()).hasSize(3);
+    assertThat(states.isAnyMaster()).isFalse();
+
+    assertThat(reportState("VI_1", VrrpState.BACKUP)).isTrue();
+    assertThat(states.statesByInstance()).containsOnlyKeys("VI_1");
+    assertThat(states.isAnyMaster()).isFalse();
+    reportState("VI_1", VrrpState.MASTER);
+    assertThat(states.isAnyMaster()).isTrue();
+  }
+
+  @Test
+  void staleMasterOfAKilledKeepalivedIsForgottenAfterACleanRestart() {
+    startAsMaster("VI_1", "VI_2");
+    // Killed, and started with VI_1 alone.
+    reportState("VI_1", VrrpState.BACKUP);
+    reportState("VI_1", VrrpState.STOP);
+    reportState("VI_1", VrrpState.BACKUP);
+    assertThat(states.statesByInstance()).containsOnlyKeys("VI_1");
+    assertThat(states.isAnyMaster()).isFalse();
+  }
+
+  @Test
+  void ignoresUnwatchedInstancesAndGroups() {
+    VrrpStateTracker one = new VrrpStateTracker(List.of("VI_1"));
+    one.update(new VrrpLine(false, "VI_1", VrrpState.MASTER, 100));
+    one.update(new VrrpLine(false, "VI_2", VrrpState.STOP, 100));
+    one.update(new VrrpLine(false, "VI_2", VrrpState.BACKUP, 100));
+    one.update(new VrrpLine(true, "VI_1", VrrpState.STOP, 0));
+    assertThat(one.isAnyMaster()).isTrue();
+    assertThat(one.statesByInstance()).containsOnlyKeys("VI_1");
+  }
+
+  /** With {@code notify_deleted}. */
+  @Test
+  void deletedInstanceIsForgottenAndNotMaster() {
+    startAsMaster("VI_1");
+    assertThat(reportState("VI_1", VrrpState.DELETED)).isTrue();
+    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.statesByInstance()).isEmpty();
+    assertThat(reportState("VI_1", VrrpState.DELETED)).isFalse();
+  }
+
+  /** With {@code vrrp_notify_priority_changes}: 2.2.7 takes each instance for a backup then. */
+  @Test
+  void priorityNotificationsDoNotChangeTheMasterState() {
+    assertThat(reportState("VI_1", VrrpState.BACKUP_PRIORITY)).isFalse();
+    assertThat(states.isAnyMaster()).isNull();
+    startAsMaster("VI_1");
+    assertThat(reportState("VI_1", VrrpState.BACKUP_PRIORITY)).isFalse();
+    assertThat(states.isAnyMaster()).isTrue();
+    reportState("VI_1", VrrpState.MASTER_PRIORITY);
+    assertThat(states.isAnyMaster()).isTrue();
+  }
+}

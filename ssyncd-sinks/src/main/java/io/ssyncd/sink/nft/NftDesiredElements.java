@@ -1,0 +1,174 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.table.TableView;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The elements that an nftables map should contain: its replicated records, and the clients
+ * converted from xt_recent tables. If a client occurs more than once, the latest expiry wins.
+ */
+final class NftDesiredElements {
+  private final MapShape map;
+  private final TableView cluster;
+  private final Optional<RecentToNftConverter> recent;
+  private final ChangedRecords records;
+  private final Map<Bytes, Element> byKey;
+
+  /** The keys of the elements that come from xt_recent entries and have no record of their own. */
+  private final Set<Bytes> convertedKeys = new HashSet<>();
+
+  /**
+   * Collects the desired elements of a map.
+   *
+   * @param records the map's replicated records
+   * @param recent converts the xt_recent entries that also belong in the map, if any
+   * @param tally receives the records that the map cannot hold
+   */
+  NftDesiredElements(
+      MapShape map,
+      TableView cluster,
+      ChangedRecords records,
+      Optional<RecentToNftConverter> recent,
+      ScopeReport.Tally tally) {
+    this.map = map;
+    this.cluster = cluster;
+    this.recent = recent;
+    this.records = records;
+    this.byKey = new HashMap<>(2 * records.records().size());
+    for (SessionRecord record : records.records()) {
+      Optional<NftEntry> entry = NftEntry.of(record);
+      if (entry.isEmpty()) {
+        tally.refused(
+            Reason.TYPE_DIFFERS,
+            () ->
+                NftElementFormatter.formatKey(record.key())
+                    + ": a newer ssyncd release wrote this element in an unknown format");
+      } else if (!hasMapType(entry.get())) {
+        tally.refused(Reason.TYPE_DIFFERS, () -> typeMismatchMessage(entry.get()));
+      } else {
+        put(entry.get());
+      }
+    }
+    recent.ifPresent(clients -> addRecentClients(clients, tally));
+  }
+
+  private boolean hasMapType(NftEntry entry) {
+    return entry.keyType().equals(map.key()) && entry.dataType().equals(map.data());
+  }
+
+  private String typeMismatchMessage(NftEntry entry) {
+    return "the replicated element has the type "
+        + NftElementFormatter.formatType(entry.keyType(), entry.dataType())
+        + ", but the local map has the type "
+        + NftElementFormatter.formatType(map.key(), map.data());
+  }
+
+  private void put(NftEntry entry) {
+    Element element = entry.element(map);
+    byKey.put(element.key(), element);
+  }
+
+  private void addRecentClients(RecentToNftConverter clients, ScopeReport.Tally tally) {
+    if (!RecentToNftConverter.isAddressToMarkMap(map)) {
+      int count = clients.count(cluster);
+      String type = NftElementFormatter.formatType(map.key(), map.data());
+      tally.refused(
+          Reason.TYPE_DIFFERS,
+          count,
+          "nft.from-recent needs a map from addresses to marks, but this map has the"
+              + " type "
+              + type);
+      return;
+    }
+    int taken = 0;
+    for (NftEntry entry : clients.convert(map, cluster)) {
+      Element known = byKey.get(entry.key());
+      boolean isLater = known == null || entry.endMs() > known.endMs();
+      if (isLater && entry.usedMs() > droppedAtMs(entry)) {
+        put(entry);
+        convertedKeys.add(entry.element(map).key());
+        taken++;
+      }
+    }
+    if (taken > 0) {
+      tally.note(
+          taken
+              + " elements of this nftables map were converted from the entries of "
+              + clients
+              + " (xt_recent tables named in nft.from-recent).");
+    }
+  }
+
+  Collection<Element> all() {
+    return byKey.values();
+  }
+
+  /** Returns the keys to look up in the kernel, or empty if the entire map must be listed. */
+  Optional<Collection<Bytes>> keys() {
+    return records
+        .deletedKeys()
+        .map(
+            gone -> {
+              Set<Bytes> keys = new HashSet<>(byKey.keySet());
+              keys.addAll(keys(map, gone));
+              return keys;
+            });
+  }
+
+  /**
+   * Converts record keys to the kernel's representation. Keys whose type does not match the map are
+   * skipped.
+   */
+  static List<Bytes> keys(MapShape map, Collection<OpaqueKey> of) {
+    return of.stream()
+        .filter(key -> NftEntry.keyType(key).filter(map.key()::equals).isPresent())
+        .map(key -> map.key().swapMarks(NftEntry.registers(key)))
+        .toList();
+  }
+
+  /** Returns whether an element with the given key should be in the map. */
+  boolean has(Bytes key) {
+    return byKey.containsKey(key);
+  }
+
+  /**
+   * Returns whether a local element was deleted from the replicated state after its last packet on
+   * this host.
+   */
+  boolean wasDeletedAfterLastUse(Element there, long nowMs) {
+    NftEntry entry = NftEntry.of(map, there, nowMs);
+    long atMs = droppedAtMs(entry);
+    if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
+      atMs = Math.max(atMs, recent.get().droppedAtMs(entry, cluster).orElse(Long.MIN_VALUE));
+    }
+    return entry.usedMs() < atMs;
+  }
+
+  /** Returns whether the deletion of a wanted element was committed after this write began. */
+  boolean isDeletedMeanwhile(Element wanted, long nowMs) {
+    NftEntry entry = NftEntry.of(map, wanted, nowMs);
+    return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
+        && droppedAtMs(entry) != Long.MIN_VALUE
+        && !convertedKeys.contains(wanted.key());
+  }
+
+  private long droppedAtMs(NftEntry entry) {
+    return cluster
+        .droppedAtMs(NftEntry.key(map.name(), map.key(), entry.key()))
+        .orElse(Long.MIN_VALUE);
+  }
+}

@@ -1,0 +1,48 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.FieldTypes;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftEntry;
+
+/** Formats nftables map elements for messages and command output. */
+final class NftElementFormatter {
+  private NftElementFormatter() {}
+
+  /** Formats an element's value and remaining lifetime, such as {@code -> 0x200, 97 s left}. */
+  static String formatValue(FieldTypes type, Bytes data, long endMs, long nowMs) {
+    String to = type.equals(FieldTypes.NONE) ? "" : "-> " + type.text(data) + ", ";
+    long seconds = Math.abs(endMs - nowMs) / 1_000;
+    return to + (endMs > nowMs ? seconds + " s left" : "expired " + seconds + " s ago");
+  }
+
+  /**
+   * Formats the value and remaining lifetime of an element that is in the kernel's representation.
+   */
+  static String formatValue(MapShape map, Element of) {
+    return formatValue(
+        map.data(), map.data().swapMarks(of.data()), of.endMs(), System.currentTimeMillis());
+  }
+
+  /** Formats a record's key as nft prints it, or in hexadecimal if the key's type is unknown. */
+  static String formatKey(SessionKey of) {
+    return of instanceof OpaqueKey its
+        ? NftEntry.keyType(of)
+            .map(type -> type.text(NftEntry.registers(its)))
+            .orElseGet(() -> its.key().hex())
+        : "";
+  }
+
+  /** Formats a map's declared type, such as {@code ipv4_addr : mark}. */
+  static String formatType(FieldTypes key, FieldTypes data) {
+    return data.equals(FieldTypes.NONE) ? "a set of " + key : key + " : " + data;
+  }
+
+  /** Formats a complete element, such as {@code 10.0.0.1 -> 0x200, 97 s left}. */
+  static String formatElement(MapShape map, Element its) {
+    return map.key().text(map.key().swapMarks(its.key())) + " " + formatValue(map, its);
+  }
+}

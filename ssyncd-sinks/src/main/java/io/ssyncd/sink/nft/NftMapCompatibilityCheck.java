@@ -1,0 +1,105 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.table.TableView;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** Checks that a map's type and size fit the replicated records. Not thread-safe. */
+final class NftMapCompatibilityCheck {
+  /** The number of records whose type is compared. The records of a map normally share one type. */
+  private static final int TYPE_SAMPLE = 64;
+
+  /**
+   * The record count may exceed the map's size by this percentage, because deletions from a full
+   * map take a moment to replicate.
+   */
+  private static final int TOLERANCE_PERCENT = 1;
+
+  /** The inputs of a check that found no problem. */
+  private record PassedCheck(MapShape map, String digest) {}
+
+  private final NftMapScopes scopes;
+  private final Map<String, PassedCheck> passed = new HashMap<>();
+
+  NftMapCompatibilityCheck(NftMapScopes scopes) {
+    this.scopes = scopes;
+  }
+
+  Readiness check(MapShape map, TableView table) {
+    Scope scope = new Scope(Kind.NFT, map.name());
+    if (scopes.recentConverter(map.name()).isPresent()
+        && !RecentToNftConverter.isAddressToMarkMap(map)) {
+      return Readiness.notReady(
+          "nft.from-recent needs a map from addresses to marks, but "
+              + map.name()
+              + " has another type");
+    }
+    PassedCheck inputs = new PassedCheck(map, table.digest(scope));
+    if (inputs.equals(passed.get(map.name()))) {
+      return Readiness.READY;
+    }
+    List<SessionRecord> records = table.records(scope);
+    Readiness result = checkType(map, records).worseOf(checkSize(map, records));
+    if (!result.isProblem()) {
+      passed.put(map.name(), inputs);
+    }
+    return result;
+  }
+
+  /** Discards the cached results for all maps except the given ones. */
+  void retain(Set<String> maps) {
+    passed.keySet().retainAll(maps);
+  }
+
+  private static Readiness checkType(MapShape map, List<SessionRecord> records) {
+    long nowMs = System.currentTimeMillis();
+    return records.stream()
+        .limit(TYPE_SAMPLE)
+        .flatMap(record -> NftEntry.of(record).stream())
+        .filter(entry -> entry.endMs() > nowMs)
+        .filter(entry -> !entry.keyType().equals(map.key()) || !entry.dataType().equals(map.data()))
+        .findFirst()
+        .map(
+            entry ->
+                Readiness.notReady(
+                    "the map %s has the type %s, but its replicated elements have the type %s"
+                        .formatted(
+                            map.name(),
+                            NftElementFormatter.formatType(map.key(), map.data()),
+                            NftElementFormatter.formatType(entry.keyType(), entry.dataType()))))
+        .orElse(Readiness.READY);
+  }
+
+  /**
+   * Checks that the unexpired records fit into the map. They can exceed its size only if the
+   * leader's map is larger.
+   */
+  private static Readiness checkSize(MapShape map, List<SessionRecord> records) {
+    long limit = map.size() * (100L + TOLERANCE_PERCENT) / 100;
+    if (map.size() == 0 || records.size() <= limit) {
+      return Readiness.READY;
+    }
+    long nowMs = System.currentTimeMillis();
+    long live =
+        records.stream()
+            .map(NftEntry::of)
+            .flatMap(Optional::stream)
+            .filter(entry -> entry.endMs() > nowMs)
+            .limit(limit + 1)
+            .count();
+    return live <= limit
+        ? Readiness.READY
+        : Readiness.notReady(
+            "the map %s has the size %d, which is too small for its replicated elements"
+                .formatted(map.name(), map.size()));
+  }
+}

@@ -1,0 +1,294 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftMaps;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Synchronizes one nftables map with the replicated state. Missing and outdated elements are
+ * written, latest expiry first, and then verified. An element is removed if it was deleted from the
+ * replicated state after its last local packet. Other elements that exist only locally are kept.
+ */
+final class NftMapSync {
+  /** Looking up one element costs about as much as listing this many elements. */
+  static final int LOOKUP_COST_RATIO = 5;
+
+  /**
+   * How often an element that does not match after the write is read again before it counts as a
+   * mismatch.
+   */
+  private static final int MAX_RECHECKS = 3;
+
+  private final NftMaps maps;
+  private final MapShape map;
+  private final WriteOrder order;
+  private final NftDesiredElements wanted;
+  private final Predicate<Bytes> seenByPoller;
+  private final ScopeReport.Tally tally;
+
+  /** The elements that were found in the kernel's map, by key. */
+  private final Map<Bytes, Element> existing;
+
+  private final List<Element> writes = new ArrayList<>();
+  private final List<Bytes> dropped = new ArrayList<>();
+  private int deletedLocally;
+
+  /**
+   * Prepares the write of one map.
+   *
+   * @param seenByPoller tests whether the running poller saw a key in its last scan; if such a key
+   *     is now missing, it was deleted locally
+   */
+  NftMapSync(
+      NftMaps maps,
+      MapShape map,
+      WriteOrder order,
+      NftDesiredElements wanted,
+      Predicate<Bytes> seenByPoller,
+      ScopeReport.Tally tally) {
+    this.maps = maps;
+    this.map = map;
+    this.order = order;
+    this.wanted = wanted;
+    this.seenByPoller = seenByPoller;
+    this.tally = tally;
+    this.existing = new HashMap<>(2 * wanted.all().size());
+  }
+
+  /**
+   * Performs the write, or only reports the planned changes in a dry run.
+   *
+   * @param backends tests whether a map value is a valid backend
+   * @return an upper bound on the number of elements in the map afterwards
+   */
+  int run(Predicate<Bytes> backends) throws IOException, InterruptedException, FencedException {
+    ElementWriter writer = new ElementWriter(maps, map, order.fence(), existing);
+    loadExistingElements(writer);
+    plan(backends);
+    if (deletedLocally > 0) {
+      tally.note(
+          deletedLocally
+              + " elements were deleted from the local map by a user or another program. ssyncd"
+              + " replicates these deletions, so the elements are not restored.");
+    }
+    if (order.dryRun()) {
+      return estimateDryRun();
+    }
+    // Read the elements again, and keep those whose client has returned since the first read.
+    writer.refreshFromKernel(dropped);
+    dropped.removeIf(
+        key -> {
+          Element current = existing.get(key);
+          return current == null || !isDeletedInCluster(current);
+        });
+    tally.removed(writer.remove(dropped));
+    writer.put(writes, !order.routine() || order.serving());
+    tally
+        .unchanged(writer.upToDateCount())
+        .refused(
+            Reason.EXPIRED,
+            writer.expiredCount(),
+            "the elements expired before they could be written")
+        .refused(Reason.TABLE_FULL, writer.noSpaceCount(), mapFullMessage());
+    writer
+        .failed()
+        .forEach(
+            (element, why) ->
+                tally.mismatched(NftElementFormatter.formatElement(map, element) + ": " + why));
+    readBack(writer);
+    return existing.size();
+  }
+
+  /**
+   * Adds the replicated elements that are now in the map to the sample, and removes the deleted
+   * ones from it.
+   */
+  void updateSample(ElementSample sample) {
+    sample.update(existing.values().stream().filter(each -> wanted.has(each.key())), dropped);
+  }
+
+  /**
+   * Reports the expected result of a dry run, and returns the number of elements that the map would
+   * need to hold. Replacing an existing element needs no free space.
+   */
+  private int estimateDryRun() {
+    int staying = existing.size() - dropped.size();
+    int missing = (int) writes.stream().filter(this::isNew).count();
+    int room = map.size() == 0 ? missing : Math.max(0, map.size() - staying);
+    int over = Math.max(0, missing - room);
+    tally
+        .applied(writes.size() - over)
+        .removed(dropped.size())
+        .refused(Reason.TABLE_FULL, over, mapFullMessage());
+    return staying + missing;
+  }
+
+  private String mapFullMessage() {
+    return "the map is limited to "
+        + map.size()
+        + " elements, so ssyncd writes only the elements that expire last";
+  }
+
+  /**
+   * Reads the map's current elements. A listing can miss elements, so keys that appear to have been
+   * deleted are also looked up individually.
+   */
+  private void loadExistingElements(ElementWriter writer) throws IOException {
+    Optional<Collection<Bytes>> keys = wanted.keys();
+    if (keys.isPresent()) {
+      writer.refreshFromKernel(keys.get());
+      return;
+    }
+    maps.list(map, each -> existing.put(each.key(), each));
+    writer.refreshFromKernel(
+        wanted.all().stream()
+            .map(Element::key)
+            .filter(key -> !existing.containsKey(key) && seenByPoller.test(key))
+            .toList());
+  }
+
+  private boolean isUpToDate(Element each) {
+    Element current = existing.get(each.key());
+    return current != null && ElementWriter.isUpToDate(each, current);
+  }
+
+  private boolean isNew(Element each) {
+    return !existing.containsKey(each.key());
+  }
+
+  private void plan(Predicate<Bytes> backends) {
+    long now = System.currentTimeMillis();
+    int known = 0;
+    for (Element each : wanted.all()) {
+      Element current = existing.get(each.key());
+      known += current == null ? 0 : 1;
+      if (current != null && ElementWriter.isUpToDate(each, current)) {
+        tally.unchanged(1);
+      } else if (each.endMs() <= now) {
+        tally.refused(Reason.EXPIRED, () -> "the element has expired");
+      } else if (current == null && seenByPoller.test(each.key())) {
+        deletedLocally++;
+      } else if (current == null && wanted.isDeletedMeanwhile(each, now)) {
+        // The poller forgets a key once its deletion is committed, so this check must follow the
+        // check of the poller's keys.
+        tally.unchanged(1);
+      } else if (!backends.test(each.data())) {
+        tally.refused(
+            Reason.UNKNOWN_BACKEND, () -> map.data().text(map.data().swapMarks(each.data())));
+      } else {
+        writes.add(each);
+      }
+    }
+    writes.sort(Comparator.comparingLong(Element::endMs).reversed());
+    for (Element each : writes) {
+      recordDryRunAction(
+          "write",
+          () ->
+              NftElementFormatter.formatElement(map, each)
+                  + ": "
+                  + describeWriteReason(existing.get(each.key())));
+    }
+    if (known == existing.size()) {
+      return;
+    }
+    for (Element current : existing.values()) {
+      if (current.endMs() == 0 || wanted.has(current.key())) {
+        continue;
+      }
+      if (isDeletedInCluster(current)) {
+        dropped.add(current.key());
+        recordDryRunAction(
+            "remove",
+            () ->
+                NftElementFormatter.formatElement(map, current)
+                    + ": the element was deleted from the replicated state, and the client has not"
+                    + " used this host since then");
+      } else {
+        tally.extra(1);
+        recordDryRunAction(
+            "leave",
+            () ->
+                NftElementFormatter.formatElement(map, current)
+                    + ": the element is not in the replicated state");
+      }
+    }
+  }
+
+  /**
+   * Returns whether a local element should be removed because it was deleted from the replicated
+   * state. An element that the running poller has seen is kept, because the local map is then
+   * authoritative.
+   */
+  private boolean isDeletedInCluster(Element current) {
+    return !seenByPoller.test(current.key())
+        && wanted.wasDeletedAfterLastUse(current, System.currentTimeMillis());
+  }
+
+  private void recordDryRunAction(String verb, Supplier<String> element) {
+    if (order.dryRun()) {
+      tally.planned(verb, element);
+    }
+  }
+
+  private String describeWriteReason(@Nullable Element current) {
+    return current == null
+        ? "the element is missing from the local map"
+        : "the local element ("
+            + NftElementFormatter.formatValue(map, current)
+            + ") is older than the replicated one";
+  }
+
+  /**
+   * Verifies the written elements. An element that a packet has refreshed since the write does not
+   * count as a mismatch.
+   */
+  private void readBack(ElementWriter writer) throws IOException {
+    List<Element> written = writer.written();
+    if (wanted.keys().isPresent() || written.size() * LOOKUP_COST_RATIO < existing.size()) {
+      writer.refreshFromKernel(written.stream().map(Element::key).toList());
+    } else if (!written.isEmpty()) {
+      existing.clear();
+      maps.list(map, each -> existing.put(each.key(), each));
+    }
+    // On a busy host, a slow lookup can distort the computed expiry time, so read apparent
+    // mismatches again.
+    for (int looks = 0; looks < MAX_RECHECKS; looks++) {
+      List<Bytes> off =
+          written.stream().filter(each -> !isUpToDate(each)).map(Element::key).toList();
+      writer.refreshFromKernel(off);
+    }
+    for (Element each : written) {
+      Element current = existing.get(each.key());
+      if (isUpToDate(each)) {
+        tally.applied(1);
+      } else if (current != null) {
+        tally.mismatched(
+            NftElementFormatter.formatElement(map, each)
+                + ": after the write, the map has "
+                + NftElementFormatter.formatValue(map, current));
+      } else if (each.endMs() <= System.currentTimeMillis()) {
+        tally.refused(Reason.EXPIRED, () -> "the element has expired");
+      } else {
+        tally.mismatched(
+            NftElementFormatter.formatElement(map, each)
+                + ": the element is missing from the map after the write");
+      }
+    }
+  }
+}

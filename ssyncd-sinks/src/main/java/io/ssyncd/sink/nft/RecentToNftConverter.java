@@ -1,0 +1,149 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.nft.FieldType;
+import io.ssyncd.source.nft.FieldTypes;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftConfig.RecentTables;
+import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.table.TableView;
+import java.nio.ByteBuffer;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/**
+ * Converts the xt_recent entries of an iptables farm to nftables map elements. Such a farm has one
+ * xt_recent table per backend, with the backend's firewall mark in the table's name.
+ */
+final class RecentToNftConverter {
+  private static final FieldTypes MARK = new FieldTypes(List.of(FieldType.MARK));
+  private static final FieldTypes IPV4 = new FieldTypes(List.of(FieldType.IPV4_ADDR));
+  private static final FieldTypes IPV6 = new FieldTypes(List.of(FieldType.IPV6_ADDR));
+  private static final int HEXADECIMAL = 16;
+  private static final long SECOND = 1_000;
+
+  private final RecentTables tables;
+  private final String namePrefix;
+  private final String nameSuffix;
+
+  /** Creates a converter for the tables that match the configured name pattern. */
+  RecentToNftConverter(RecentTables tables) {
+    this.tables = tables;
+    int star = tables.tables().indexOf('*');
+    this.namePrefix = tables.tables().substring(0, star);
+    this.nameSuffix = tables.tables().substring(star + 1);
+  }
+
+  /** Returns whether the map's keys are IP addresses and its values are firewall marks. */
+  static boolean isAddressToMarkMap(MapShape map) {
+    return map.data().equals(MARK) && (map.key().equals(IPV4) || map.key().equals(IPV6));
+  }
+
+  /** Returns whether the scope is an xt_recent table that matches the configured name pattern. */
+  boolean includesTable(Scope scope) {
+    return scope.kind() == Kind.RECENT && parseMark(scope.name()).isPresent();
+  }
+
+  /**
+   * Extracts the backend's firewall mark from a table name. Returns empty if the name does not
+   * match the pattern.
+   */
+  private OptionalLong parseMark(String table) {
+    int end = table.length() - nameSuffix.length();
+    if (end <= namePrefix.length()
+        || !table.startsWith(namePrefix)
+        || !table.endsWith(nameSuffix)) {
+      return OptionalLong.empty();
+    }
+    try {
+      return OptionalLong.of(
+          Integer.parseUnsignedInt(table.substring(namePrefix.length(), end), HEXADECIMAL));
+    } catch (NumberFormatException e) {
+      return OptionalLong
+          .empty(); // This is an unrelated table whose name has the same prefix and suffix.
+    }
+  }
+
+  /** Returns the total number of replicated entries in the matching xt_recent tables. */
+  int count(TableView cluster) {
+    return cluster.counts().entrySet().stream()
+        .filter(each -> includesTable(each.getKey()))
+        .mapToInt(Map.Entry::getValue)
+        .sum();
+  }
+
+  /**
+   * Returns one element for each client of the map's IP version. The element's value is the mark of
+   * the backend that the client used last.
+   */
+  Collection<NftEntry> convert(MapShape map, TableView cluster) {
+    int length = map.key().bytes();
+    Map<Bytes, NftEntry> latest = new HashMap<>();
+    for (Scope scope : cluster.counts().keySet()) {
+      if (!includesTable(scope)) {
+        continue;
+      }
+      Bytes mark = bytes(parseMark(scope.name()).orElseThrow());
+      for (SessionRecord record : cluster.records(scope)) {
+        if (record instanceof RecentEntry entry && entry.key().address().length() == length) {
+          NftEntry its =
+              new NftEntry(
+                  map.name(),
+                  map.key(),
+                  entry.key().address(),
+                  MARK,
+                  mark,
+                  tables.seconds() * SECOND,
+                  entry.lastSeenMs());
+          latest.merge(its.key(), its, (a, b) -> b.usedMs() > a.usedMs() ? b : a);
+        }
+      }
+    }
+    return latest.values();
+  }
+
+  /** Returns the number of entries whose IP version differs from that of the map's keys. */
+  int countOtherIpVersion(MapShape map, TableView cluster) {
+    int length = map.key().bytes();
+    return (int)
+        cluster.counts().keySet().stream()
+            .filter(this::includesTable)
+            .flatMap(scope -> cluster.records(scope).stream())
+            .filter(
+                record ->
+                    record instanceof RecentEntry entry && entry.key().address().length() != length)
+            .count();
+  }
+
+  /** Returns whether both converters use the same table name pattern. */
+  boolean hasSameTables(RecentToNftConverter other) {
+    return tables.tables().equals(other.tables.tables());
+  }
+
+  /**
+   * Returns when the xt_recent entry behind the element was deleted from the replicated state, if
+   * that is known.
+   */
+  OptionalLong droppedAtMs(NftEntry element, TableView cluster) {
+    String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
+    return cluster.droppedAtMs(new RecentKey(namePrefix + mark + nameSuffix, element.key()));
+  }
+
+  /** Returns the configured table name pattern. */
+  @Override
+  public String toString() {
+    return tables.tables();
+  }
+
+  private static Bytes bytes(long mark) {
+    return Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt((int) mark).array());
+  }
+}

@@ -1,0 +1,113 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.source.nft.HostMaps;
+import io.ssyncd.source.nft.MapsOpener;
+import io.ssyncd.source.nft.NftMaps;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The connection to nftables that writes and status queries share. It is opened on first use, and
+ * reopened after a failure. Thread-safe.
+ */
+final class SharedNftConnection implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(SharedNftConnection.class);
+
+  private final MapsOpener opener;
+  private final ReentrantLock lock = new ReentrantLock();
+  private @Nullable NftMaps open;
+  private boolean closed;
+
+  /** An operation on the maps that may take a long time. */
+  @FunctionalInterface
+  interface Operation<T> {
+    T apply(NftMaps maps) throws IOException, InterruptedException, FencedException;
+  }
+
+  /** A read-only query that the kernel responds to immediately. */
+  @FunctionalInterface
+  interface Query<T> {
+    T apply(NftMaps maps) throws IOException;
+  }
+
+  SharedNftConnection(MapsOpener opener) {
+    this.opener = opener;
+  }
+
+  /** Waits for exclusive access to the connection, and then runs the operation. */
+  <T> T runExclusively(Operation<T> work)
+      throws IOException, InterruptedException, FencedException {
+    lock.lockInterruptibly();
+    try {
+      return work.apply(getOrOpen());
+    } catch (IOException e) {
+      handleFailure(e);
+      throw e;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Runs a query without waiting. Returns {@code fallback} if the query fails, the connection is
+   * busy or closed, or netlink is unavailable so that the nft program would have to run.
+   */
+  <T> T tryQuery(Query<T> query, T fallback) {
+    if (HostMaps.withoutNetlink().isPresent() || !lock.tryLock()) {
+      return fallback;
+    }
+    try {
+      return closed ? fallback : query.apply(getOrOpen());
+    } catch (IOException e) {
+      handleFailure(e);
+      log.debug("Cannot query the nftables maps: {}", e.toString());
+      return fallback;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private NftMaps getOrOpen() throws IOException {
+    NftMaps now = open;
+    if (now == null) {
+      now = opener.open();
+      open = now;
+    }
+    return now;
+  }
+
+  /**
+   * Closes the connection after any error other than a missing map, because its state is then
+   * unknown.
+   */
+  private void handleFailure(IOException why) {
+    if (!(why instanceof NoSuchFileException)) {
+      closeConnection();
+    }
+  }
+
+  private void closeConnection() {
+    NftMaps now = open;
+    open = null;
+    if (now != null) {
+      now.close();
+    }
+  }
+
+  /** Waits for the running operation to finish, and then closes the connection. */
+  @Override
+  public void close() {
+    lock.lock();
+    try {
+      closed = true;
+      closeConnection();
+    } finally {
+      lock.unlock();
+    }
+  }
+}

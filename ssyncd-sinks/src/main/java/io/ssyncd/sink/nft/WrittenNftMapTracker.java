@@ -1,0 +1,182 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftMaps;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers what was written to each nftables map, and detects maps that a rule reload has
+ * re-created. A poll reads only the maps' declarations. It runs twice per second, or less often if
+ * it would otherwise take more than 1% of the time. Only one thread may poll.
+ */
+final class WrittenNftMapTracker {
+  private static final long MIN_POLL_INTERVAL_NANOS = 500_000_000;
+
+  /** The pause after a poll is at least this many times the poll's duration. */
+  private static final int PAUSE_TO_WORK_RATIO = 100;
+
+  /** The total number of element lookups in one call of {@link #verify}, divided among the maps. */
+  private static final int LOOKUPS_PER_CHECK = 512;
+
+  private static final int MIN_LOOKUPS_PER_MAP = 4;
+
+  private static final Logger log = LoggerFactory.getLogger(WrittenNftMapTracker.class);
+
+  private final SharedNftConnection maps;
+  private final Map<String, WrittenMap> known = new ConcurrentHashMap<>();
+  private long dueNanos = System.nanoTime();
+
+  /** The samples by map name. Guarded by the lock of {@link #maps}. */
+  private final Map<String, ElementSample> samples = new HashMap<>();
+
+  /** Maps that lost elements and have not been reported by {@link #pollMapsToRewrite} yet. */
+  private final Set<Scope> damaged = ConcurrentHashMap.newKeySet();
+
+  /**
+   * Whether {@link #pollMapsToRewrite} was called since the last {@link #verify}, which indicates
+   * that this member is a follower.
+   */
+  private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
+
+  WrittenNftMapTracker(SharedNftConnection maps) {
+    this.maps = maps;
+  }
+
+  /**
+   * The state of a map after its last write.
+   *
+   * @param identity distinguishes the map from a re-created one with the same name
+   * @param records the records known to be in the map, or empty if they are unknown
+   */
+  private record WrittenMap(String identity, Map<SessionKey, SessionRecord> records) {}
+
+  /**
+   * Records that a map was written.
+   *
+   * @param records the records now in the map; empty if some were not written, or if packets may
+   *     change the map
+   */
+  void add(MapShape map, Map<SessionKey, SessionRecord> records) {
+    known.put(map.name(), new WrittenMap(map.identity(), records));
+  }
+
+  /**
+   * Returns the records that the last write left in the map, or an empty map if they are unknown.
+   */
+  Map<SessionKey, SessionRecord> lastWrittenRecords(MapShape map) {
+    WrittenMap last = known.get(map.name());
+    return last == null || !last.identity().equals(map.identity()) ? Map.of() : last.records();
+  }
+
+  /**
+   * Returns the record that the last write left for a key, or null if it is unknown. May be called
+   * from any thread.
+   */
+  @Nullable SessionRecord lastWrittenRecord(SessionKey key) {
+    WrittenMap last = known.get(key.scopeName());
+    return last == null ? null : last.records().get(key);
+  }
+
+  /**
+   * Returns whether the map was re-created since it was last written. May be called from any
+   * thread.
+   */
+  boolean wasRecreated(MapShape map) {
+    WrittenMap last = known.get(map.name());
+    return last != null && !last.identity().equals(map.identity());
+  }
+
+  /**
+   * Returns the sample of a map's written elements. The caller must hold the lock of {@link #maps}.
+   */
+  ElementSample sample(MapShape map) {
+    return samples.computeIfAbsent(map.name(), unused -> new ElementSample());
+  }
+
+  /**
+   * Discards all samples, so that a deliberate deletion is not mistaken for a loss. The caller must
+   * hold the lock of {@link #maps}.
+   */
+  void forgetSamples() {
+    samples.clear();
+  }
+
+  /**
+   * Checks a follower's maps for lost elements, which the next {@link #pollMapsToRewrite} reports.
+   * Does nothing on a leader, because its deletions are replicated. May be called from any thread.
+   */
+  void verify() {
+    if (polledSinceVerify.getAndSet(false)) {
+      damaged.addAll(maps.tryQuery(this::findDamaged, Set.of()));
+    }
+  }
+
+  private Set<Scope> findDamaged(NftMaps in) throws IOException {
+    Set<Scope> found = new HashSet<>();
+    OptionalLong generation = in.generation();
+    int limit = Math.max(MIN_LOOKUPS_PER_MAP, LOOKUPS_PER_CHECK / Math.max(1, samples.size()));
+    for (Map.Entry<String, ElementSample> each : Map.copyOf(samples).entrySet()) {
+      ElementSample sample = each.getValue();
+      Optional<MapShape> map = sample.isDue(generation) ? in.find(each.getKey()) : Optional.empty();
+      if (map.isPresent() && sample.detectMissingElement(in, map.get(), limit)) {
+        log.info(
+            "The nftables map {} has lost elements. They will be written again.", each.getKey());
+        samples.remove(each.getKey());
+        add(map.get(), Map.of());
+        found.add(new Scope(Kind.NFT, each.getKey()));
+      }
+    }
+    return found;
+  }
+
+  /** Returns the maps that were re-created or lost elements. Each event is reported only once. */
+  Set<Scope> pollMapsToRewrite() {
+    polledSinceVerify.set(true);
+    Set<Scope> found = new HashSet<>(damaged);
+    damaged.removeAll(found);
+    found.addAll(findRecreatedIfDue());
+    return found;
+  }
+
+  private Set<Scope> findRecreatedIfDue() {
+    long began = System.nanoTime();
+    if (began - dueNanos < 0) {
+      return Set.of();
+    }
+    Set<Scope> found = maps.tryQuery(this::findRecreated, Set.of());
+    long now = System.nanoTime();
+    dueNanos = now + Math.max(MIN_POLL_INTERVAL_NANOS, PAUSE_TO_WORK_RATIO * (now - began));
+    return found;
+  }
+
+  private Set<Scope> findRecreated(NftMaps in) throws IOException {
+    Set<Scope> found = new HashSet<>();
+    for (Map.Entry<String, WrittenMap> written : known.entrySet()) {
+      Optional<MapShape> now = in.find(written.getKey());
+      if (now.isPresent() && !now.get().identity().equals(written.getValue().identity())) {
+        log.info(
+            "The nftables map {} was re-created. Its elements will be written again.",
+            written.getKey());
+        add(now.get(), Map.of());
+        samples.remove(written.getKey());
+        found.add(new Scope(Kind.NFT, written.getKey()));
+      }
+    }
+    return found;
+  }
+}

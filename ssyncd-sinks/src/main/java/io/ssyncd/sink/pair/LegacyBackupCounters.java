@@ -1,0 +1,52 @@
+package io.ssyncd.sink.pair;
+
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Counters that are shared by all connections to legacy backups. Thread-safe. */
+final class LegacyBackupCounters {
+  private final AtomicLong frames = new AtomicLong();
+  private final ConcurrentSkipListMap<String, AtomicLong> notSent = new ConcurrentSkipListMap<>();
+  private final ConcurrentSkipListMap<String, AtomicLong> dropped = new ConcurrentSkipListMap<>();
+  private volatile boolean multipleServicesSent;
+
+  void countFrame() {
+    frames.incrementAndGet();
+  }
+
+  void countNotSent(String reason) {
+    notSent.computeIfAbsent(reason, unused -> new AtomicLong()).incrementAndGet();
+  }
+
+  void countDisconnect(String reason) {
+    dropped.computeIfAbsent(reason, unused -> new AtomicLong()).incrementAndGet();
+  }
+
+  void markMultipleServices() {
+    multipleServicesSent = true;
+  }
+
+  long frames() {
+    return frames.get();
+  }
+
+  boolean wereMultipleServicesSent() {
+    return multipleServicesSent;
+  }
+
+  SortedMap<String, Long> notSent() {
+    return values(notSent);
+  }
+
+  SortedMap<String, Long> dropped() {
+    return values(dropped);
+  }
+
+  private static SortedMap<String, Long> values(ConcurrentSkipListMap<String, AtomicLong> of) {
+    SortedMap<String, Long> values = new TreeMap<>();
+    of.forEach((reason, count) -> values.put(reason, count.get()));
+    return values;
+  }
+}

@@ -1,0 +1,181 @@
+package io.ssyncd.sink.pair;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pair.PairEncoder;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** Encodes changes in the legacy protocol and sends them to one legacy backup. Not thread-safe. */
+final class LegacyBackupFrameWriter {
+  /**
+   * The counter label for a session that is not sent because this host's Pound lacks its service or
+   * backend.
+   */
+  static final String REASON_NO_LOCAL_BACKEND = "no-place";
+
+  private static final int CHUNK_BYTES = 32 * 1024;
+
+  private final OutputStream out;
+  private final Stamps stamps;
+  private final LegacySessionIndexMapper positions;
+  private final LegacyBackupCounters counters;
+  private final ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
+
+  /**
+   * The farms and tables that were sent to the backup. Each must be cleared by name, because the
+   * legacy protocol has no command to clear everything.
+   */
+  private final Set<Scope> sentScopes = new TreeSet<>();
+
+  private final Map<String, Long> serviceOf = new HashMap<>();
+
+  LegacyBackupFrameWriter(
+      OutputStream out,
+      Stamps stamps,
+      LegacySessionIndexMapper positions,
+      LegacyBackupCounters counters) {
+    this.out = out;
+    this.stamps = stamps;
+    this.positions = positions;
+    this.counters = counters;
+  }
+
+  void put(SessionRecord record) throws IOException, InterruptedException {
+    if (record instanceof HttpSession session) {
+      put(session);
+    } else if (record instanceof RecentEntry entry) {
+      put(entry);
+    }
+  }
+
+  private void put(HttpSession replicated) throws IOException {
+    HttpSession session = positions.toLocalIndexes(replicated);
+    if (session == null) {
+      counters.countNotSent(REASON_NO_LOCAL_BACKEND);
+      return;
+    }
+    HttpSession other = positions.findUnderOtherKey(replicated.key());
+    boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
+    if (newer || !checkEncodable(PairEncoder.refusal(session))) {
+      return;
+    }
+    noteService(session.key());
+    sentScopes.add(session.key().scope());
+    PairEncoder.session(session, bufferWithSpace());
+    counters.countFrame();
+  }
+
+  /**
+   * Detects a second service on one listener. A legacy backup drops all other services of a
+   * listener when a new one appears.
+   */
+  private void noteService(HttpKey key) {
+    Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
+    if (before != null && before != key.service()) {
+      counters.markMultipleServices();
+    }
+  }
+
+  private void put(RecentEntry entry) throws IOException, InterruptedException {
+    if (!checkEncodable(PairEncoder.refusal(entry.key()))) {
+      return;
+    }
+    long[] jiffies;
+    try {
+      jiffies = stamps.of(entry);
+    } catch (IOException e) {
+      counters.countNotSent("no-jiffies");
+      return;
+    }
+    sentScopes.add(entry.key().scope());
+    PairEncoder.entry(entry.key(), entry.ttl(), jiffies, bufferWithSpace());
+    counters.countFrame();
+  }
+
+  void sendMutation(Mutation mutation) throws IOException, InterruptedException {
+    if (mutation instanceof Mutation.Put put) {
+      put(put.session());
+    } else if (mutation instanceof Mutation.Delete delete) {
+      sendDelete(delete.key());
+    } else {
+      clear(mutation.scope());
+    }
+  }
+
+  private void sendDelete(SessionKey key) throws IOException {
+    if (key instanceof HttpKey http) {
+      sendDelete(http);
+    } else if (key instanceof RecentKey recent && checkEncodable(PairEncoder.refusal(recent))) {
+      PairEncoder.entryGone(recent, bufferWithSpace());
+      counters.countFrame();
+    }
+  }
+
+  private void sendDelete(HttpKey replicated) throws IOException {
+    HttpKey key = positions.toLocalIndexes(replicated);
+    if (key == null) {
+      counters.countNotSent(REASON_NO_LOCAL_BACKEND);
+      return;
+    }
+    HttpSession other = positions.findUnderOtherKey(replicated);
+    if (other != null) {
+      put(other); // The session was not deleted, but moved to another replicated key.
+    } else if (checkEncodable(PairEncoder.refusal(key))) {
+      PairEncoder.sessionGone(key, bufferWithSpace());
+      counters.countFrame();
+    }
+  }
+
+  void clear(Entry.Operation.Clear clear) throws IOException {
+    for (Scope scope : Set.copyOf(sentScopes)) {
+      if (scope.kind() == clear.kind() && (clear.scope() == null || scope.equals(clear.scope()))) {
+        clear(scope);
+      }
+    }
+  }
+
+  private void clear(Scope scope) throws IOException {
+    if (sentScopes.remove(scope)) {
+      if (scope.kind() == Kind.HTTP) {
+        PairEncoder.farmCleared(scope.name(), bufferWithSpace());
+      } else {
+        PairEncoder.tableFlushed(scope.name(), bufferWithSpace());
+      }
+      counters.countFrame();
+    }
+  }
+
+  private boolean checkEncodable(Optional<String> refusal) {
+    refusal.ifPresent(counters::countNotSent);
+    return refusal.isEmpty();
+  }
+
+  private ByteBuffer bufferWithSpace() throws IOException {
+    if (chunk.remaining() < PairEncoder.MAX_FRAME) {
+      flush();
+    }
+    return chunk;
+  }
+
+  /** Sends the buffered frames. Blocks if the backup is not reading. */
+  void flush() throws IOException {
+    out.write(chunk.array(), 0, chunk.position());
+    out.flush();
+    chunk.clear();
+  }
+}

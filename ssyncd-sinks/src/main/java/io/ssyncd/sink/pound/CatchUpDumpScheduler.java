@@ -1,0 +1,125 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.source.pound.PoundConnection;
+import io.ssyncd.source.pound.PoundLink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Requests a session dump to recover the events that Pound drops while ssyncd writes to it.
+ * Frequent dumps under load have crashed Pound 2.8a.15, and a dump delays the next write. One dump
+ * therefore covers a burst of writes, and dumps become rarer while the writes continue.
+ * Thread-safe.
+ */
+final class CatchUpDumpScheduler {
+  /** A burst of writes counts as finished after this time without a write. */
+  private static final long BURST_END_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The maximum delay from the start of a burst of writes to its first dump. */
+  private static final long FIRST_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private static final Duration FIRST_SPACING = Duration.ofSeconds(1);
+  private static final Duration LONGEST_SPACING = Duration.ofSeconds(30);
+
+  /**
+   * After this time without a write, the minimum interval between dumps is reset to its initial
+   * value.
+   */
+  private static final long BACKOFF_RESET_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final long POLL_MS = 100;
+  private static final Logger log = LoggerFactory.getLogger(CatchUpDumpScheduler.class);
+
+  private final PoundLink link;
+  private final Lock writeLock;
+
+  /** The connection on which a dump is pending. If it is null, no poll is scheduled. */
+  private @Nullable PoundConnection pendingConnection;
+
+  private long firstWriteNanos;
+  private long lastWriteNanos = System.nanoTime() - BACKOFF_RESET_NANOS;
+  private long notBeforeNanos;
+  private final Backoff spacing = new Backoff(FIRST_SPACING, LONGEST_SPACING);
+
+  /**
+   * Creates the scheduler.
+   *
+   * @param writeLock the lock that is held during each write to Pound
+   */
+  CatchUpDumpScheduler(PoundLink link, Lock writeLock) {
+    this.link = link;
+    this.writeLock = writeLock;
+  }
+
+  /** Schedules a dump after a write, because Pound may have dropped session events during it. */
+  synchronized void afterWrite(PoundConnection pound) {
+    long now = System.nanoTime();
+    if (now - lastWriteNanos >= BACKOFF_RESET_NANOS) {
+      spacing.reset();
+      notBeforeNanos = now;
+    }
+    lastWriteNanos = now;
+    if (pendingConnection == null) {
+      firstWriteNanos = now;
+      pollLater();
+    }
+    pendingConnection = pound;
+  }
+
+  private void pollLater() {
+    CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS, link::later)
+        .execute(this::poll);
+  }
+
+  private void poll() {
+    if (!writeLock.tryLock()) {
+      pollLater();
+      return;
+    }
+    try {
+      PoundConnection pound = takeConnectionIfDumpDue();
+      if (pound != null) {
+        var unused = pound.request();
+      }
+    } catch (IOException e) {
+      // No retry is needed, because the next connection starts with a dump.
+      log.debug(
+          "Farm {}: cannot request a session dump from Pound after a write.",
+          link.config().farm(),
+          e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      writeLock.unlock();
+    }
+  }
+
+  /**
+   * Returns the connection on which to request a dump now, or null if no dump is needed or it is
+   * not due yet.
+   */
+  private synchronized @Nullable PoundConnection takeConnectionIfDumpDue() {
+    PoundConnection pound = pendingConnection;
+    if (pound == null || pound.isTelling() || !link.isCurrent(pound)) {
+      pendingConnection = null;
+      return null;
+    }
+    long now = System.nanoTime();
+    boolean due =
+        now - lastWriteNanos >= BURST_END_NANOS || now - firstWriteNanos >= FIRST_WAIT_NANOS;
+    if (!due || now - notBeforeNanos < 0 || pound.isDumping()) {
+      pollLater();
+      return null;
+    }
+    pendingConnection = null;
+    notBeforeNanos = now + spacing.next().toNanos();
+    return pound;
+  }
+}

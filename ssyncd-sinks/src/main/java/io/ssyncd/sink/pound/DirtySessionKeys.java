@@ -1,0 +1,110 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.PoundFarm;
+import io.ssyncd.table.TableView;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks the sessions of a farm that may differ between Pound and the replicated state, so that a
+ * write need not compare all sessions. Keys may be in the replicated form or in Pound's form.
+ * Beyond {@value #MAX_KEYS} keys, all sessions count as dirty. Thread-safe.
+ */
+final class DirtySessionKeys {
+  static final int MAX_KEYS = 65_536;
+
+  private final String farm;
+  private Set<HttpKey> keys = new HashSet<>();
+  private boolean allDirty = true;
+
+  /** Creates a tracker in which all sessions start out dirty. */
+  DirtySessionKeys(String farm) {
+    this.farm = farm;
+  }
+
+  /**
+   * Marks the sessions that a log entry changed as dirty. An empty list marks all sessions.
+   * Deletions are ignored, because a session stays in Pound until it expires.
+   */
+  synchronized void onMutationsApplied(List<Mutation> mutations) {
+    if (mutations.isEmpty()) {
+      markAllDirty();
+    }
+    for (Mutation mutation : mutations) {
+      if (allDirty) {
+        return;
+      }
+      if (mutation instanceof Mutation.Put put
+          && put.session().key() instanceof HttpKey key
+          && key.farm().equals(farm)) {
+        add(key);
+      }
+    }
+  }
+
+  /** Marks one session as dirty. */
+  synchronized void add(HttpKey key) {
+    if (!allDirty) {
+      keys.add(key);
+      if (keys.size() > MAX_KEYS) {
+        markAllDirty();
+      }
+    }
+  }
+
+  /** Marks all sessions as dirty. */
+  synchronized void markAllDirty() {
+    allDirty = true;
+    keys = new HashSet<>();
+  }
+
+  /** Returns and clears the dirty keys. Returns null if all sessions are dirty. */
+  synchronized @Nullable Set<HttpKey> drain() {
+    Set<HttpKey> taken = allDirty ? null : keys;
+    allDirty = false;
+    keys = new HashSet<>();
+    return taken;
+  }
+
+  /**
+   * Marks the keys from {@link #drain} as dirty again after a failed write. Null marks all
+   * sessions.
+   */
+  synchronized void requeue(@Nullable Set<HttpKey> taken) {
+    if (taken == null) {
+      markAllDirty();
+    } else {
+      taken.forEach(this::add);
+    }
+  }
+
+  /**
+   * Returns the replicated records for the given keys. A key that uses Pound's indexes is also
+   * looked up by its service label.
+   */
+  static List<SessionRecord> lookUpRecords(
+      Set<HttpKey> keys, TableView table, @Nullable PoundFarm farm) {
+    Map<SessionKey, SessionRecord> records = new HashMap<>();
+    for (HttpKey key : keys) {
+      Stream<HttpKey> names =
+          farm == null || key.isLabelled()
+              ? Stream.of(key)
+              : Stream.concat(Stream.of(key), farm.labelled(key).stream());
+      names
+          .map(table::get)
+          .filter(Objects::nonNull)
+          .forEach(record -> records.put(record.key(), record));
+    }
+    return List.copyOf(records.values());
+  }
+}

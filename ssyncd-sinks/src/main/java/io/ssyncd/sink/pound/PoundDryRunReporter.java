@@ -1,0 +1,105 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.Dump;
+import io.ssyncd.source.pound.Mirror;
+import io.ssyncd.source.pound.PoundFarm;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adds examples of what a write to Pound would do to the report of a dry run.
+ *
+ * @param table the farm's replicated sessions
+ * @param farm the configuration that Pound loaded, or null if it is unknown
+ * @param mirror Pound's sessions as of the dump {@code before}
+ */
+record PoundDryRunReporter(
+    List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror, Dump before) {
+
+  /**
+   * Reports the sessions that would be written. If {@code extra} is set, also reports some sessions
+   * that exist only in Pound.
+   */
+  void describe(PoundWritePlan plan, boolean extra, ScopeReport.Tally tally) {
+    for (HttpSession session : plan.toWrite()) {
+      tally.planned(
+          "write",
+          () -> PoundWritePlan.describeSession(session) + ": " + describePoundState(session));
+    }
+    if (!extra) {
+      return;
+    }
+    Set<HttpKey> known = new HashSet<>();
+    for (SessionRecord record : table) {
+      HttpKey key = ((HttpSession) record).key();
+      known.add(farm == null ? key : farm.positions(key));
+    }
+    mirror.sessions().stream()
+        .filter(session -> mirror.get(session.key(), before) != null)
+        .filter(session -> !known.contains(session.key()))
+        .limit(ScopeReport.MAX_EXAMPLES)
+        .forEach(
+            session ->
+                tally.planned(
+                    "leave",
+                    () ->
+                        PoundWritePlan.describeSession(session)
+                            + ": the session is not in the replicated state"));
+  }
+
+  private String describePoundState(HttpSession wanted) {
+    HttpSession there = mirror.get(wanted.key(), before);
+    if (there == null) {
+      return "the session is missing from Pound";
+    }
+    long older = (wanted.lastAccessMs() - there.lastAccessMs()) / 1000;
+    return "Pound has the session on backend "
+        + there.backend()
+        + " at "
+        + there.address().latin1()
+        + (older > 0 ? ", last used " + older + " s earlier" : "");
+  }
+
+  /**
+   * Reports which sessions would be refused if Pound were restarted with a changed pound.cfg. Does
+   * nothing if {@code file} is null.
+   */
+  static void describeEffectOfRestart(
+      @Nullable PoundFarm file, List<SessionRecord> records, long nowMs, ScopeReport.Tally tally) {
+    if (file == null) {
+      return;
+    }
+    Map<Reason, Long> lost = new EnumMap<>(Reason.class);
+    for (SessionRecord record : records) {
+      Reason reason = file.refusal((HttpSession) record, nowMs);
+      if (reason != null && reason != Reason.EXPIRED) {
+        lost.merge(reason, 1L, Long::sum);
+      }
+    }
+    tally.note(
+        "If Pound is restarted with the current "
+            + file.config().file()
+            + ", "
+            + (lost.isEmpty()
+                ? "all sessions keep their backends"
+                : lost.entrySet().stream()
+                    .map(
+                        each ->
+                            each.getValue()
+                                + " sessions will be refused ("
+                                + each.getKey().word()
+                                + ")")
+                    .collect(Collectors.joining(", ")))
+            + ".");
+  }
+}

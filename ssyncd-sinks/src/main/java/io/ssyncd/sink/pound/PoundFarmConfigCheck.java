@@ -1,0 +1,77 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.source.pound.FarmConfig;
+import io.ssyncd.source.pound.FarmConfigException;
+import io.ssyncd.source.pound.PoundctlTool;
+import io.ssyncd.source.program.ProgramFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** Checks each farm's pound.cfg and poundctl program, and returns warnings about any problems. */
+final class PoundFarmConfigCheck {
+  private final List<Warning> warnings = new ArrayList<>();
+
+  private PoundFarmConfigCheck() {}
+
+  static List<Warning> findWarnings(
+      Map<String, Path> configurations, Map<String, PoundctlTool> tools) {
+    PoundFarmConfigCheck found = new PoundFarmConfigCheck();
+    configurations.forEach(
+        (farm, file) -> found.checkConfigFile(farm, file, tools.containsKey(farm)));
+    tools.forEach(found::checkPoundctl);
+    return found.warnings;
+  }
+
+  /**
+   * Checks a farm's pound.cfg so that mistakes show before a failover. Problems are only warnings,
+   * because the farm may be set up after the daemon starts.
+   */
+  private void checkConfigFile(String farm, Path config, boolean hasTool) {
+    if (!Files.exists(config)) {
+      warnings.add(
+          WarningCatalogue.NO_CONFIGURATION.with(
+              String.format(
+                  "http.farms.%s.config names %s, which does not exist. Until the file exists, this"
+                      + " member can replicate the farm's sessions from its Pound, but cannot write"
+                      + " them to Pound.",
+                  farm, config)));
+      return;
+    }
+    try {
+      FarmConfig read = FarmConfig.read(config, farm);
+      if (read.globalSessions()) {
+        warnings.add(
+            WarningCatalogue.GLOBAL_SESSIONS.with(
+                config
+                    + " has sticky sessions in global services (outside any listener). Pound does"
+                    + " not report which service these sessions belong to, so they are lost at a"
+                    + " failover. Move these services into listeners."));
+      }
+      if (!hasTool) {
+        warnings.add(
+            WarningCatalogue.MAINTENANCE_UNKNOWN.with(
+                "http.farms."
+                    + farm
+                    + ".poundctl is not set, so a service or backend that you disable with poundctl"
+                    + " is enabled again after a failover."));
+      }
+    } catch (FarmConfigException e) {
+      warnings.add(WarningCatalogue.CONFIGURATION_ERROR.with(String.valueOf(e.getMessage())));
+    }
+  }
+
+  private void checkPoundctl(String farm, PoundctlTool tool) {
+    ProgramFile.objection(tool.program())
+        .ifPresent(
+            why ->
+                warnings.add(
+                    WarningCatalogue.POUNDCTL_FAILED.with(
+                        "http.farms.%s.poundctl.program cannot be run: %s. Until this is fixed, writes to Pound are verified only with a session dump, without the second check by poundctl."
+                            .formatted(farm, why))));
+  }
+}

@@ -1,0 +1,93 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.pound.Dump;
+import io.ssyncd.source.pound.Mirror;
+import io.ssyncd.source.pound.PoundTime;
+import io.ssyncd.source.pound.SentSessions;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sessions that Pound is believed to hold. The view combines the last dump, later session
+ * events, and the sessions written since the dump, for which Pound sends no events. It saves most
+ * writes from needing a dump, whose cost grows with the number of sessions. Only the writing thread
+ * uses it, except for {@link #updateFromDump}.
+ */
+final class PoundSessionView {
+  private final Mirror mirror;
+  private final PoundTime time;
+  private final SentSessions written;
+  private volatile @Nullable Dump dump;
+
+  PoundSessionView(Mirror mirror, SentSessions written, PoundTime time) {
+    this.written = written;
+    this.mirror = mirror;
+    this.time = time;
+  }
+
+  /**
+   * Bases the view on the given dump if it is newer, and checks the earlier writes against it.
+   *
+   * @return the keys of written sessions that the dump does not confirm
+   */
+  synchronized List<HttpKey> updateFromDump(Dump last) {
+    Dump before = dump;
+    if (before != null && last.generation() <= before.generation()) {
+      return List.of();
+    }
+    dump = last;
+    List<HttpKey> missing = new ArrayList<>();
+    written.removeIf(
+        session -> {
+          if (!isConfirmedByDump(session, mirror, last)) {
+            missing.add(session.key());
+          }
+          return true;
+        });
+    return missing;
+  }
+
+  /** Returns whether the dump contains the session as it was written, or in a newer state. */
+  static boolean isConfirmedByDump(HttpSession written, Mirror mirror, Dump after) {
+    HttpSession there = mirror.get(written.key(), after);
+    return there != null && PoundWritePlan.isUpToDate(there, written);
+  }
+
+  /** Returns the session that Pound holds for the key, or null if it holds none. */
+  @Nullable HttpSession get(HttpKey key) {
+    Dump last = dump;
+    HttpSession reported = last == null ? null : mirror.get(key, last);
+    HttpSession sent = written.get(key);
+    HttpSession held =
+        sent == null || reported != null && reported.lastAccessMs() > sent.lastAccessMs()
+            ? reported
+            : sent;
+    return held == null ? null : time.withPoundAge(held);
+  }
+
+  /** Returns the number of sessions in Pound, or 0 before the first dump. */
+  int size() {
+    Dump last = dump;
+    if (last == null) {
+      return 0;
+    }
+    int size = mirror.size(last);
+    for (HttpKey key : written.keys()) {
+      size += mirror.get(key, last) == null ? 1 : 0;
+    }
+    return size;
+  }
+
+  /** Records sessions that are about to be sent to Pound. */
+  void markSent(List<HttpSession> sessions) {
+    written.add(sessions);
+  }
+
+  /** Forgets sessions whose sending failed or has an unknown outcome. */
+  void unmarkSent(List<HttpSession> sessions) {
+    sessions.forEach(session -> written.remove(session.key()));
+  }
+}

@@ -1,0 +1,173 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.KeyName;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.FarmConfig;
+import io.ssyncd.source.pound.FarmFile;
+import io.ssyncd.source.pound.PoundFarm;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sessions that are missing or outdated in Pound and may be written to it. All sessions use the
+ * indexes of that Pound.
+ *
+ * @param toWrite the sessions to write, most recently used first, because those clients are the
+ *     most likely to return soon
+ * @param upToDateCount the number of sessions that are already up to date in Pound
+ * @param presentCount the number of replicated sessions that Pound has in any state
+ */
+record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presentCount) {
+
+  /**
+   * Builds a plan by comparing replicated sessions with Pound's.
+   *
+   * @param records all of the farm's replicated sessions, or only those that may have changed
+   * @param held Pound's current sessions
+   * @param farm the configuration that Pound loaded, or null if it is unknown
+   * @param description explains why the configuration is unknown
+   * @param refreshes the maximum number of {@linkplain #isMinorRefresh minor refreshes} to write
+   * @param refused receives the keys of sessions that cannot be written yet
+   * @param tally counts the unchanged and refused sessions
+   */
+  static PoundWritePlan of(
+      Iterable<SessionRecord> records,
+      PoundSessionView held,
+      @Nullable PoundFarm farm,
+      FarmFile.Description description,
+      long nowMs,
+      int refreshes,
+      Consumer<HttpKey> refused,
+      ScopeReport.Tally tally) {
+    Map<HttpKey, HttpSession> toWrite = new HashMap<>();
+    long upToDateCount = 0;
+    long presentCount = 0;
+    int refreshesLeft = refreshes;
+    for (SessionRecord record : records) {
+      HttpSession session = (HttpSession) record;
+      HttpKey key = farm == null ? session.key() : farm.positions(session.key());
+      HttpSession inPound = key == null ? null : held.get(key);
+      PoundFarm.Place place =
+          farm == null ? new PoundFarm.Place(null, description.reason()) : farm.place(session);
+      if (inPound != null) {
+        presentCount++;
+      }
+      if (inPound != null
+          && isUpToDate(inPound, session, farm == null ? session : place.session())) {
+        upToDateCount++;
+        continue;
+      }
+      HttpSession local = place.session();
+      Reason reason = farm == null ? null : farm.refusal(session, nowMs);
+      if (farm == null || reason != null && reason != Reason.EXPIRED) {
+        refused.accept(session.key());
+      }
+      if (farm == null) {
+        tally.refused(
+            Objects.requireNonNullElse(place.reason(), Reason.NO_CONFIGURATION),
+            description.text());
+      } else if (reason != null) {
+        tally.refused(
+            reason,
+            () -> local == null ? describeUnmappableSession(session, key) : describeSession(local));
+      } else if (local != null
+          && inPound != null
+          && isMinorRefresh(inPound, local, farm, nowMs)
+          && refreshesLeft-- <= 0) {
+        upToDateCount++;
+      } else if (local != null) {
+        // Two records map to the same Pound key if a session is also replicated under an older key
+        // form. The newer record wins.
+        toWrite.merge(local.key(), local, PoundWritePlan::newer);
+      }
+    }
+    tally.unchanged(upToDateCount);
+    List<HttpSession> latestFirst = new ArrayList<>(toWrite.values());
+    latestFirst.sort(Comparator.comparingLong(HttpSession::lastAccessMs).reversed());
+    return new PoundWritePlan(latestFirst, upToDateCount, presentCount);
+  }
+
+  /**
+   * Returns whether Pound's copy differs only by a timestamp that is less than a quarter of the TTL
+   * behind. That harms only a client that returns in the last quarter of its TTL. Writing every
+   * such refresh of busy sessions would use all of Pound's time.
+   */
+  private static boolean isMinorRefresh(
+      HttpSession inPound, HttpSession local, PoundFarm farm, long nowMs) {
+    FarmConfig.Service service = farm.service(local.key());
+    return service != null
+        && inPound.backend() == local.backend()
+        && local.lastAccessMs() - inPound.lastAccessMs() < service.ttl().toMillis() / 4
+        && farm.refusal(inPound, nowMs) == null;
+  }
+
+  private static HttpSession newer(HttpSession one, HttpSession other) {
+    return other.lastAccessMs() > one.lastAccessMs() ? other : one;
+  }
+
+  /**
+   * Describes a session by its listener, service and backend. The key is hashed, because it may be
+   * a secret.
+   */
+  static String describeSession(HttpSession session) {
+    HttpKey key = session.key();
+    return "listener "
+        + key.listener()
+        + " service "
+        + key.service()
+        + " backend "
+        + session.backend()
+        + " at "
+        + session.address().latin1()
+        + ", session "
+        + KeyName.of(key);
+  }
+
+  /**
+   * Describes a session whose service or backend this host's Pound lacks.
+   *
+   * @param key the key with Pound's indexes, or null if the service does not exist locally
+   */
+  private static String describeUnmappableSession(HttpSession session, @Nullable HttpKey key) {
+    return PoundFarm.port(session.key())
+        .map(
+            port ->
+                "port "
+                    + port
+                    + ", backend "
+                    + session.address().latin1()
+                    + ", session "
+                    + KeyName.of(Objects.requireNonNullElse(key, session.key()))
+                    + ": the client will get a new backend")
+        .orElseGet(() -> describeSession(session));
+  }
+
+  /**
+   * Returns whether Pound's session is at least as recent as the replicated one, compared in whole
+   * seconds. A newer session in Pound wins regardless of its backend. With equal timestamps, the
+   * backends must match.
+   */
+  static boolean isUpToDate(HttpSession inPound, HttpSession toWrite) {
+    return isUpToDate(inPound, toWrite, toWrite);
+  }
+
+  private static boolean isUpToDate(
+      HttpSession inPound, HttpSession session, @Nullable HttpSession local) {
+    long ahead = seconds(inPound) - seconds(session);
+    return ahead > 0 || (ahead == 0 && local != null && inPound.backend() == local.backend());
+  }
+
+  private static long seconds(HttpSession session) {
+    return Math.floorDiv(session.lastAccessMs(), 1000L);
+  }
+}

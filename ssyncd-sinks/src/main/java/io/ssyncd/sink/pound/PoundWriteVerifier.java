@@ -1,0 +1,104 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.pound.Dump;
+import io.ssyncd.source.pound.FarmConfig;
+import io.ssyncd.source.pound.Mirror;
+import io.ssyncd.source.pound.Poundctl;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Compares Pound's sessions after a write with the sessions that were written. The dump provides
+ * keys, backends and timestamps. If configured, poundctl independently provides keys and backends,
+ * and a session must then be in its list regardless of the dump.
+ *
+ * @param mirror Pound's sessions according to the dump and later events
+ * @param listing the result of poundctl, or null if it was not used
+ * @param config determines which sessions have expired in the meantime
+ */
+record PoundWriteVerifier(
+    Mirror mirror,
+    Dump after,
+    @Nullable PoundctlListing listing,
+    @Nullable FarmConfig config,
+    long nowMs) {
+
+  /** Counts a written session as applied, mismatched or expired. */
+  void verify(HttpSession wanted, ScopeReport.Tally tally) {
+    HttpSession dumped = mirror.get(wanted.key(), after);
+    boolean upToDate = dumped != null && PoundWritePlan.isUpToDate(dumped, wanted);
+    Long listed = listing == null ? null : listing.backend(wanted.key());
+    boolean present = listed == null ? dumped != null : listed != PoundctlListing.NOT_LISTED;
+    if (!present) {
+      reportMissing(wanted, listed != null, tally);
+    } else if (dumped != null && !upToDate) {
+      tally.mismatched(
+          "after the write, Pound's copy of the session differs from the replicated one: "
+              + PoundWritePlan.describeSession(wanted));
+    } else if (listed != null && listed != (dumped == null ? wanted : dumped).backend()) {
+      tally.mismatched(
+          "poundctl lists the session on the unexpected backend "
+              + listed
+              + ": "
+              + PoundWritePlan.describeSession(wanted));
+    } else {
+      tally.applied(1);
+    }
+  }
+
+  private void reportMissing(HttpSession wanted, boolean byTool, ScopeReport.Tally tally) {
+    boolean expired =
+        config != null && config.refusal(wanted, nowMs).orElse(null) == Reason.EXPIRED;
+    if (expired) {
+      tally.refused(Reason.EXPIRED, () -> PoundWritePlan.describeSession(wanted));
+    } else {
+      tally.mismatched(
+          (byTool
+                  ? "poundctl does not list the session: "
+                  : "the session is missing from Pound after the write: ")
+              + PoundWritePlan.describeSession(wanted));
+    }
+  }
+
+  /** Collects the backend that poundctl lists for each written session. */
+  static final class PoundctlListing implements Poundctl.Sessions {
+    private static final long NOT_LISTED = -1;
+
+    private final String farm;
+    private final Map<HttpKey, Long> backends = new HashMap<>();
+
+    /** Creates a listing in which every written session starts as not listed. */
+    PoundctlListing(String farm, List<HttpSession> written) {
+      this.farm = farm;
+      for (HttpSession session : written) {
+        // poundctl cannot print longer keys, so they are not checked.
+        if (session.key().key().length() <= Poundctl.MAX_KEY_BYTES) {
+          backends.put(session.key(), NOT_LISTED);
+        }
+      }
+    }
+
+    @Override
+    public void session(long listener, long service, Bytes key, long backend) {
+      if (key.length() <= HttpKey.MAX_KEY_BYTES) {
+        backends.computeIfPresent(
+            new HttpKey(farm, listener, service, key), (known, before) -> backend);
+      }
+    }
+
+    /**
+     * Returns the listed backend index, {@link #NOT_LISTED} if poundctl did not list the session,
+     * or null if the key is not checked.
+     */
+    @Nullable Long backend(HttpKey key) {
+      return backends.get(key);
+    }
+  }
+}

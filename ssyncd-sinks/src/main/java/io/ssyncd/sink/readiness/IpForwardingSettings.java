@@ -1,0 +1,84 @@
+package io.ssyncd.sink.readiness;
+
+import io.ssyncd.source.nft.TableRules;
+import java.io.IOException;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Set;
+
+/** Reads the kernel's settings for IP forwarding. */
+public final class IpForwardingSettings {
+  private static final Set<String> IGNORED_INTERFACES = Set.of("all", "default", "lo");
+
+  private final Path net;
+
+  /** Creates a reader of the settings in {@code net}, which is normally {@code /proc/sys/net}. */
+  public IpForwardingSettings(Path net) {
+    this.net = net;
+  }
+
+  /**
+   * Returns whether the rules send packets of the given IP version to other hosts while forwarding
+   * is disabled.
+   */
+  public boolean blocks(TableRules rules, Family family) throws IOException {
+    return (family == Family.IPV6 ? rules.dnat6() : rules.dnat4())
+        && !isEnabled(family)
+        && !areLocal(rules.backends(), family);
+  }
+
+  private static boolean areLocal(Set<InetAddress> backends, Family family) throws IOException {
+    for (InetAddress backend : backends) {
+      if (backend instanceof Inet6Address == (family == Family.IPV6)
+          && !backend.isLoopbackAddress()
+          && NetworkInterface.getByInetAddress(backend) == null) {
+        return false;
+      }
+    }
+    return !backends.isEmpty();
+  }
+
+  /** Returns whether packets of the given IP version are forwarded from at least one interface. */
+  public boolean isEnabled(Family family) throws IOException {
+    Path conf = net.resolve(family == Family.IPV6 ? "ipv6/conf" : "ipv4/conf");
+    if (isSet(conf.resolve("all/forwarding"))) {
+      return true;
+    }
+    // For IPv6, an interface's "forwarding" only selects router behaviour.
+    String setting = family == Family.IPV6 ? "force_forwarding" : "forwarding";
+    try (DirectoryStream<Path> interfaces = Files.newDirectoryStream(conf)) {
+      for (Path each : interfaces) {
+        if (!IGNORED_INTERFACES.contains(String.valueOf(each.getFileName()))
+            && isSet(each.resolve(setting))) {
+          return true;
+        }
+      }
+      return false;
+    } catch (NoSuchFileException e) {
+      return !Files.isDirectory(
+          net); // If a sandbox hides all network settings, assume that forwarding is enabled.
+      // Otherwise
+      // this IP version is disabled.
+    }
+  }
+
+  private static boolean isSet(Path file) throws IOException {
+    // Use a single read, because the kernel returns a numeric sysctl value only at offset 0.
+    try (var in = Files.newInputStream(file)) {
+      return in.read() != '0';
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  /** The kernel has separate forwarding settings for each IP version. */
+  public enum Family {
+    IPV4,
+    IPV6
+  }
+}

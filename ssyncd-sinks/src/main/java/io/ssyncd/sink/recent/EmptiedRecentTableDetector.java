@@ -1,0 +1,91 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.recent.KernelTable;
+import io.ssyncd.source.recent.KernelTables;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashSet;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects xt_recent tables that were written but are now empty, because they were flushed or
+ * re-created by a rule reload. In both cases a follower must write the replicated entries again.
+ *
+ * <p>A poll reads at most one row per table. It runs twice per second, or less often if it would
+ * otherwise take more than 1% of the time. Not thread-safe.
+ */
+final class EmptiedRecentTableDetector {
+  private static final long MIN_POLL_INTERVAL_NANOS = 500_000_000;
+
+  /** The pause after a poll is at least this many times the poll's duration. */
+  private static final int PAUSE_TO_WORK_RATIO = 100;
+
+  private static final Logger log = LoggerFactory.getLogger(EmptiedRecentTableDetector.class);
+
+  private final KernelTables tables;
+
+  /** The tables that were already reported as empty and have had no rows since. */
+  private final Set<String> reported = new HashSet<>();
+
+  private long dueNanos = System.nanoTime();
+
+  EmptiedRecentTableDetector(KernelTables tables) {
+    this.tables = tables;
+  }
+
+  /**
+   * Returns the tables that have newly become empty, or an empty set if the next poll is not due
+   * yet.
+   */
+  Set<Scope> pollIfDue() {
+    long began = System.nanoTime();
+    if (began - dueNanos < 0) {
+      return Set.of();
+    }
+    Set<Scope> found = findEmptied();
+    long now = System.nanoTime();
+    dueNanos = now + Math.max(MIN_POLL_INTERVAL_NANOS, PAUSE_TO_WORK_RATIO * (now - began));
+    return found;
+  }
+
+  /** Returns the tables that have newly become empty, ignoring the poll interval. */
+  Set<Scope> findEmptied() {
+    Set<Scope> found = new HashSet<>();
+    for (KernelTable table : tables.known()) {
+      // Skip a locked table, because it is being written. The next poll checks it.
+      if (table.lock().tryLock()) {
+        try {
+          if (!isEmptied(table)) {
+            reported.remove(table.name());
+          } else if (reported.add(table.name())) {
+            log.info(
+                "The xt_recent table {} was re-created or flushed. Its entries will be written"
+                    + " again.",
+                table.name());
+            found.add(Scope.table(table.name()));
+          }
+        } finally {
+          table.lock().unlock();
+        }
+      }
+    }
+    return found;
+  }
+
+  private boolean isEmptied(KernelTable table) {
+    try {
+      return table.knownRows() > 0 && tables.files().isEmpty(table.name());
+    } catch (NoSuchFileException e) {
+      return false; // A missing table is not reported now. It will be found empty when it is
+      // re-created.
+    } catch (IOException e) {
+      // The next write hits the same error and reports it.
+      log.debug(
+          "Cannot check whether the xt_recent table {} is empty: {}", table.name(), e.toString());
+      return false;
+    }
+  }
+}

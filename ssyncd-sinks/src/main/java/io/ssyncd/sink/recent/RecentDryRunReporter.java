@@ -1,0 +1,55 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.RecentRow;
+import org.jspecify.annotations.Nullable;
+
+/** Adds examples of what a write to an xt_recent table would do to the report of a dry run. */
+final class RecentDryRunReporter {
+  private RecentDryRunReporter() {}
+
+  /**
+   * Reports the rows that the plan would write, remove and keep.
+   *
+   * @param moment converts jiffies to wall-clock time; null if the jiffies counter is unreadable
+   */
+  static void describe(
+      RecentWritePlan plan, @Nullable JiffiesMoment moment, ScopeReport.Tally tally) {
+    for (PlannedEntry planned : plan.writes()) {
+      tally.planned("write", () -> planned.address() + ": " + describeKernelState(planned, moment));
+    }
+    plan.stale()
+        .forEach(
+            address ->
+                tally.planned(
+                    "remove",
+                    () ->
+                        address
+                            + ": ssyncd wrote this entry earlier, but it has since expired, been"
+                            + " deleted, or moved to another backend"));
+    plan.evictions()
+        .forEach(
+            address ->
+                tally.planned(
+                    "remove",
+                    () -> address + ": the table is full, and newer entries need the space"));
+    plan.extras()
+        .forEach(
+            address ->
+                tally.planned(
+                    "leave", () -> address + ": the entry is not in the replicated state"));
+  }
+
+  private static String describeKernelState(PlannedEntry planned, @Nullable JiffiesMoment moment) {
+    RecentRow row = planned.existingRow();
+    if (row == null) {
+      return "the entry is missing from the kernel table";
+    }
+    return moment == null
+        ? "the kernel's entry is older"
+        : "the kernel's entry is older by "
+            + (planned.entry().lastSeenMs() - moment.toWallMs(row.lastSeen()))
+            + " ms";
+  }
+}

@@ -1,0 +1,59 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.sink.readiness.IpForwardingSettings;
+import io.ssyncd.source.iptables.NatRules;
+import io.ssyncd.source.iptables.NatRulesReader;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Inspects the routing that an xt_recent farm may need besides its tables: IP forwarding and NAT
+ * rules. A farm that routes by firewall mark has no NAT rules, so only a comparison with the other
+ * members shows what is required. Not thread-safe.
+ */
+final class RecentFarmRoutingCheck implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(RecentFarmRoutingCheck.class);
+
+  private final IpForwardingSettings forwarding;
+  private final NatRulesReader nat = new NatRulesReader();
+  private boolean unreadable;
+
+  RecentFarmRoutingCheck(IpForwardingSettings forwarding) {
+    this.forwarding = forwarding;
+  }
+
+  /**
+   * Returns whether each routing feature is present on this host, for {@link
+   * io.ssyncd.node.Endpoint#optionalParts}.
+   */
+  Map<String, Boolean> optionalParts() throws IOException {
+    Map<String, Boolean> parts = new HashMap<>();
+    parts.put(
+        "IPv4 forwarding (net.ipv4.ip_forward)",
+        forwarding.isEnabled(IpForwardingSettings.Family.IPV4));
+    try {
+      NatRules rules = nat.read();
+      parts.put("an active DNAT rule in iptables", rules.dnat());
+      parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
+      unreadable = false;
+    } catch (IOException e) {
+      // A host with unreadable iptables rules stays ready, because release 1.0.0 did not need
+      // access to them.
+      if (!unreadable) {
+        log.warn(
+            "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",
+            e.toString());
+      }
+      unreadable = true;
+    }
+    return Map.copyOf(parts);
+  }
+
+  @Override
+  public void close() {
+    nat.close();
+  }
+}

@@ -1,0 +1,236 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.source.recent.KernelTable;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.source.recent.RecentAddress;
+import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.source.recent.TableFiles;
+import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes rows from a stock kernel when their entries expire. A stock kernel records the time of
+ * the write, so its rules would otherwise match a row for a full extra lifetime. If a policy sets a
+ * lifetime, a row is removed within half a second after its original expiry, and never before. The
+ * delay is longer if reading the tables would otherwise take more than 10% of the time. A row stays
+ * if a packet refreshed it or the replicated entry is newer.
+ *
+ * <p>There is no separate queue. Pending removals are derived from the rows that this member wrote;
+ * see {@link KernelTable#stampedUntil}. A second write therefore does not postpone a removal, a
+ * destroyed table cancels its removals, and leadership does not matter. Rows from before a daemon
+ * restart are tracked once the next write finds them; see {@link RecentWritePlan#adopted}. A
+ * promotion always writes.
+ *
+ * <p>A packet that arrives between the check of a row and its removal is lost to the table, so its
+ * client is treated as expired. Thread-safe.
+ */
+final class RecentRowExpiryScheduler implements AutoCloseable {
+  /**
+   * The maximum number of rows that await removal. Further rows stay until the kernel drops them.
+   */
+  static final long MAX_PENDING_ROWS = 1_000_000;
+
+  private static final long PAUSE_MS = 500;
+  private static final long LONGEST_PAUSE_MS = 60_000;
+
+  /**
+   * The pause after a sweep is this many times the sweep's duration, within the minimum and maximum
+   * pause.
+   */
+  private static final int PAUSE_TO_WORK_RATIO = 10;
+
+  private static final Logger log = LoggerFactory.getLogger(RecentRowExpiryScheduler.class);
+
+  private final KernelTables tables;
+  private final AtomicLong waiting = new AtomicLong();
+  private final AtomicLong overflowCount = new AtomicLong();
+  private volatile @Nullable TableView cluster;
+  private volatile @Nullable Warning warning;
+  private @Nullable ScheduledExecutorService thread;
+  private boolean closed;
+
+  RecentRowExpiryScheduler(KernelTables tables) {
+    this.tables = tables;
+  }
+
+  /**
+   * Remembers the replicated state, and starts the periodic sweep if any policy sets a lifetime.
+   * Called at the start of each write.
+   */
+  synchronized void onWriteStarted(TableView table) {
+    cluster = table;
+    boolean wanted =
+        tables.config().policies().stream().anyMatch(policy -> policy.persistence().isPresent());
+    if (wanted && thread == null && !closed) {
+      ScheduledExecutorService made =
+          Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("recent-removals"));
+      thread = made;
+      scheduleSweep(PAUSE_MS);
+    }
+  }
+
+  /**
+   * Schedules the removal of a row that was written without its original timestamps. The caller
+   * must hold the table's lock.
+   */
+  void trackWrittenRow(KernelTable table, RecentRow row, RecentEntry entry) {
+    boolean limited = persistence(table).isPresent();
+    if (limited && waiting.get() >= MAX_PENDING_ROWS) {
+      overflowCount.incrementAndGet();
+      table.written(row, entry);
+      return;
+    }
+    table.stamped(row, entry);
+    waiting.addAndGet(limited ? 1 : 0);
+  }
+
+  /**
+   * Returns the number of the table's rows that await removal. The caller must hold the table's
+   * lock.
+   */
+  int countPendingRows(KernelTable table) {
+    return persistence(table).isEmpty()
+        ? 0
+        : table.stampedUntil(Long.MAX_VALUE, tables.clock().width()).size();
+  }
+
+  /** Returns the number of pending removals, their limit and the overflow count. */
+  NodeStatus.QueueStatus status() {
+    return new NodeStatus.QueueStatus(
+        "removals recent", waiting.get(), MAX_PENDING_ROWS, overflowCount.get());
+  }
+
+  /** Returns the warning about a failed removal in the last sweep, or null. */
+  @Nullable Warning warning() {
+    return warning;
+  }
+
+  private Optional<Duration> persistence(KernelTable table) {
+    return tables.policy(table.name()).persistence();
+  }
+
+  private synchronized void scheduleSweep(long pauseMs) {
+    if (thread != null && !closed) {
+      var unused = thread.schedule(this::guardedSweep, pauseMs, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void guardedSweep() {
+    long began = System.nanoTime();
+    try {
+      sweep();
+    } catch (InterruptedException e) {
+      Thread.currentThread()
+          .interrupt(); // The interrupt means that the scheduler was closed, so no further sweep is
+      // scheduled.
+    } catch (RuntimeException e) {
+      log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);
+    }
+    long tookMs = (System.nanoTime() - began) / 1_000_000;
+    scheduleSweep(Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, PAUSE_TO_WORK_RATIO * tookMs)));
+  }
+
+  /** Removes all rows whose entries have expired. */
+  void sweep() throws InterruptedException {
+    TableView held = cluster;
+    if (held == null) {
+      return;
+    }
+    long left = 0;
+    Warning failure = null;
+    for (KernelTable table : tables.known()) {
+      Optional<Duration> persistence = persistence(table);
+      if (persistence.isPresent()) {
+        table.lock().lockInterruptibly();
+        try {
+          sweep(table, persistence.get(), held);
+        } catch (IOException e) {
+          failure = failureWarning(table, e);
+        } finally {
+          left += countPendingRows(table);
+          table.lock().unlock();
+        }
+      }
+    }
+    waiting.set(left);
+    warning = failure;
+  }
+
+  private Warning failureWarning(KernelTable table, IOException why) {
+    String text =
+        "Cannot remove expired entries from the xt_recent table "
+            + table.name()
+            + ", so iptables rules keep matching them for too long: "
+            + why;
+    if (warning == null) {
+      log.warn(text);
+    }
+    return WarningCatalogue.REMOVAL_FAILED.with(text);
+  }
+
+  private void sweep(KernelTable table, Duration persistence, TableView held) throws IOException {
+    long until = tables.overUntil(persistence);
+    List<RecentAddress> due = new ArrayList<>();
+    for (RecentEntry entry : table.stampedUntil(until, tables.clock().width())) {
+      if (held.get(entry.key()) instanceof RecentEntry now && now.lastSeenMs() > until) {
+        table.standsFor(now);
+      } else {
+        due.add(RecentAddress.of(entry.key().address()));
+      }
+    }
+    if (!due.isEmpty()) {
+      remove(table, due);
+    }
+  }
+
+  private void remove(KernelTable table, List<RecentAddress> due) throws IOException {
+    int removed = 0;
+    try (TableFiles.Commands commands = tables.files().open(table.name())) {
+      Map<RecentAddress, RecentRow> rows = tables.read(table.name());
+      StockRecentWriter stock = new StockRecentWriter(commands, TablePolicy.Hits.PRESENCE);
+      for (RecentAddress address : due) {
+        RecentRow row = rows.get(address);
+        if (row != null && table.isOwn(row, tables.clock().width())) {
+          stock.remove(address);
+          table.removed(address);
+          removed++;
+        } else {
+          table.settled(address);
+        }
+      }
+    } catch (NoSuchFileException e) {
+      due.forEach(table::settled); // The table was destroyed, so its rows need no removal.
+    }
+    if (removed > 0) {
+      log.info("Removed {} expired entries from the xt_recent table {}.", removed, table.name());
+    }
+  }
+
+  /** Stops removing rows. The remaining rows stop matching one lifetime after they were written. */
+  @Override
+  public synchronized void close() {
+    closed = true;
+    if (thread != null) {
+      thread.shutdownNow();
+    }
+  }
+}

@@ -1,0 +1,93 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks whether the cause of an earlier xt_recent write warning still exists. A follower may not
+ * write again for months, while operators clear tables and load rules. Thread-safe.
+ */
+final class RecentWarningChecker {
+  private final KernelTables tables;
+  private volatile @Nullable TableView cluster;
+
+  RecentWarningChecker(KernelTables tables) {
+    this.tables = tables;
+  }
+
+  /** Remembers the replicated state for later checks. Called at the start of each write. */
+  void setReplicatedState(TableView table) {
+    cluster = table;
+  }
+
+  /** Returns whether the cause of the given warning for the given table no longer exists. */
+  boolean isResolved(String code, String table) {
+    TableView held = cluster;
+    if (held == null) {
+      return false;
+    }
+    return switch (WarningCatalogue.find(code).orElseThrow()) {
+      case TABLE_MISSING ->
+          count(held, table) == 0 || tableExists(table) || tables.isElsewhere(table);
+      case TABLE_LIMIT -> count(held, table) <= tables.module().room();
+      case XT_RECENT_MISSING -> areAllTablesStoredElsewhere(held) || canListTables();
+      default -> held.count(Kind.RECENT) == 0;
+    };
+  }
+
+  /** Returns whether all problems in a write report have since been resolved. */
+  boolean isResolved(ScopeReport report) {
+    TableView held = cluster;
+    if (held == null || report.complete()) {
+      return held != null;
+    }
+    String table = report.scope().name();
+    if (count(held, table) == 0) {
+      return true;
+    }
+    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
+    long full = report.reasons().getOrDefault(Reason.TABLE_FULL, 0L);
+    return report.mismatched() == 0
+        && report.refused() == missing + full
+        && (missing == 0 || tableExists(table) || tables.isElsewhere(table))
+        && (full == 0 || count(held, table) <= tables.module().room());
+  }
+
+  /**
+   * Returns whether this host needs no xt_recent table, because it stores all replicated entries
+   * elsewhere, such as in nftables maps.
+   */
+  private boolean areAllTablesStoredElsewhere(TableView held) {
+    return held.counts().keySet().stream()
+        .filter(scope -> scope.kind() == Kind.RECENT)
+        .allMatch(scope -> tables.isElsewhere(scope.name()));
+  }
+
+  private static int count(TableView held, String table) {
+    return held.counts().getOrDefault(Scope.table(table), 0);
+  }
+
+  private boolean tableExists(String table) {
+    try {
+      return tables.names().contains(table);
+    } catch (IOException e) {
+      return false; // If the directory cannot be listed, no table exists.
+    }
+  }
+
+  private boolean canListTables() {
+    try {
+      tables.names();
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,248 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.ScopeWarnings;
+import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.KernelTable;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.source.recent.RecentAddress;
+import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.source.recent.XtRecentModule;
+import java.io.IOException;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Executes one write request for xt_recent, table by table. Data that all tables share is looked up
+ * once. Only the writing thread uses this class.
+ */
+final class RecentWriteExecutor {
+  private static final Logger log = LoggerFactory.getLogger(RecentWriteExecutor.class);
+
+  private final KernelTables tables;
+  private final WriteOrder order;
+  private final RecentWriteFormatDetector probe;
+  private final RecentRowExpiryScheduler removals;
+  private final ScopeWarnings warnings;
+  private final RecentFarmClientIndex siblings;
+  private final XtRecentModule module;
+
+  /**
+   * Prepares a write.
+   *
+   * @param removals schedules the later removal of written rows
+   * @param warnings receives the problems found in the tables
+   */
+  RecentWriteExecutor(
+      KernelTables tables,
+      WriteOrder order,
+      RecentWriteFormatDetector probe,
+      RecentRowExpiryScheduler removals,
+      ScopeWarnings warnings) {
+    this.tables = tables;
+    this.order = order;
+    this.probe = probe;
+    this.removals = removals;
+    this.warnings = warnings;
+    this.siblings = RecentFarmClientIndex.of(order.table());
+    this.module = tables.module();
+  }
+
+  /**
+   * Returns the report for a table that does not exist or is not selected. Its entries are refused,
+   * unless this host stores them in an nftables map.
+   */
+  ScopeReport reportMissingTable(String name) {
+    Scope scope = Scope.table(name);
+    int count = order.table().records(scope).size();
+    if (tables.isElsewhere(name)) {
+      return new ScopeReport.Tally(scope)
+          .note(
+              "No iptables rule on this host uses this xt_recent table. Its "
+                  + count
+                  + " entries are written to an nftables map instead (nft.from-recent).")
+          .report();
+    }
+    String why =
+        tables.selects(name)
+            ? "no iptables rule on this host uses the xt_recent table " + name
+            : "recent.tables does not include the table " + name;
+    warnings.warn(
+        WarningCatalogue.TABLE_MISSING.code(),
+        name,
+        count + " xt_recent entries are not written, because " + why + ".");
+    return new ScopeReport.Tally(scope)
+        .refused(Reason.TABLE_MISSING, count, why)
+        .note(why)
+        .report();
+  }
+
+  /** Writes an existing table and verifies the result. */
+  ScopeReport write(String name) throws IOException, InterruptedException, FencedException {
+    KernelTable table = tables.table(name);
+    table.lock().lockInterruptibly();
+    try {
+      return writeWithRetry(table);
+    } catch (NoSuchFileException e) {
+      return reportMissingTable(name);
+    } finally {
+      table.lock().unlock();
+    }
+  }
+
+  /**
+   * Writes a table and retries once. If a table is destroyed while its file is open, the file
+   * returns EIO. The retry then writes the re-created table.
+   */
+  private ScopeReport writeWithRetry(KernelTable table)
+      throws IOException, InterruptedException, FencedException {
+    try {
+      return write(table);
+    } catch (NoSuchFileException | ClosedByInterruptException e) {
+      throw e;
+    } catch (IOException e) {
+      log.warn(
+          "Cannot write to the xt_recent table {}. Retrying once: {}", table.name(), e.toString());
+      return write(table);
+    }
+  }
+
+  private ScopeReport write(KernelTable table)
+      throws IOException, InterruptedException, FencedException {
+    ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
+    boolean authoritative = checkAuthoritative(table);
+    // Read the replicated entries under the table's lock, so that an entry whose deletion was just
+    // replicated is not written back.
+    List<RecentEntry> entries = entries(order.table().records(Scope.table(table.name())));
+    Map<RecentAddress, RecentRow> rows = tables.read(table.name());
+    if (!authoritative && !order.dryRun()) {
+      table.retain(rows.keySet());
+    }
+    RecentReportNotes notes = new RecentReportNotes(module, table.name(), tally);
+    JiffiesMoment moment = null;
+    try {
+      moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
+    } catch (IOException e) {
+      if (!entries.isEmpty()) {
+        notes.noteJiffiesUnavailable(e);
+        warnings.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
+      }
+    }
+    RecentWriteFormat command =
+        probe.detectFormat(table, module, entries, rows, moment, order.dryRun());
+    RecentWritePlan.PlanContext context =
+        new RecentWritePlan.PlanContext(
+            command,
+            tables.policy(table.name()),
+            siblings::hasNewerEntryInOtherTable,
+            row -> table.isOwn(row, tables.clock().width()),
+            row -> table.isUntouched(row, tables.clock().width()),
+            address -> table.known(address) != null,
+            authoritative,
+            address -> order.table().droppedAtMs(new RecentKey(table.name(), address.toBytes())),
+            address -> siblings.lastSeenInOtherTableMs(table.name(), address.toBytes()),
+            moment,
+            module.room(),
+            tables.nowMs());
+    RecentWritePlan plan = RecentWritePlan.of(entries, rows, context);
+    notes
+        .checkModuleLimits(entries)
+        .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
+    notes.notePlanLimitations(plan, context);
+    addPlanCounts(plan, table.name(), context.capacity(), tally);
+    if (order.dryRun()) {
+      tally.applied(plan.writes().size());
+      RecentDryRunReporter.describe(plan, context.moment(), tally);
+    } else {
+      new RecentTableWrite(tables, table, plan, context, removals).run(order.fence(), tally);
+      markAuthoritativeIfLeader(table);
+      notes.notePendingRemovals(removals.countPendingRows(table), context.policy());
+    }
+    return order.routine() ? tally.report() : logReport(tally.report(), command);
+  }
+
+  /**
+   * Returns whether deletions from this kernel table are replicated, as on the leader. If the table
+   * was re-created, its cached rows are discarded first.
+   */
+  private boolean checkAuthoritative(KernelTable table) throws IOException {
+    if (!order.dryRun() && table.isAnew(tables.files())) {
+      table.cleared();
+    }
+    return table.isTruth();
+  }
+
+  /**
+   * Makes the kernel table authoritative from the leader's first write until the end of its term.
+   * Standby sync writes do not count.
+   */
+  private void markAuthoritativeIfLeader(KernelTable table) {
+    if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {
+      table.truthFor(order.fence());
+    }
+  }
+
+  private static void addPlanCounts(
+      RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
+    tally
+        .unchanged(plan.unchanged())
+        .removed(plan.removed() + plan.stale().size())
+        .extra(plan.extras().size())
+        .refused(
+            Reason.EXPIRED,
+            plan.expired(),
+            "the entries are older than the persistence time (recent.policies) of the table "
+                + table)
+        .refused(
+            Reason.TABLE_FULL,
+            plan.noSpaceCount(),
+            "the table is limited to "
+                + capacity
+                + " entries (ip_list_tot); ssyncd keeps the newest entries");
+  }
+
+  private static ScopeReport logReport(ScopeReport report, RecentWriteFormat command) {
+    log.info(
+        "Write to {} finished: {} written ({} command format), {} unchanged, {} removed, {}"
+            + " refused, {} mismatched on read-back, {} only in the kernel.",
+        report.scope(),
+        report.applied(),
+        command,
+        report.unchanged(),
+        report.removed(),
+        report.refused(),
+        report.mismatched(),
+        report.extra());
+    if (!report.complete()) {
+      log.info(
+          "Some entries could not be written to {}. Example: {}",
+          report.scope(),
+          Redaction.quote(report.examples().stream().findFirst().orElse("")));
+    }
+    return report;
+  }
+
+  private static List<RecentEntry> entries(List<SessionRecord> records) {
+    List<RecentEntry> entries = new ArrayList<>(records.size());
+    for (SessionRecord session : records) {
+      if (session instanceof RecentEntry entry) {
+        entries.add(entry);
+      }
+    }
+    return entries;
+  }
+}

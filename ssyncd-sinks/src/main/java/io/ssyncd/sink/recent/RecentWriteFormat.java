@@ -1,0 +1,21 @@
+package io.ssyncd.sink.recent;
+
+/**
+ * The command format with which entries are written, which depends on the loaded xt_recent module.
+ */
+enum RecentWriteFormat {
+  /**
+   * The stock module's {@code +addr} command, which can only record that an address was seen now.
+   */
+  STOCK,
+  /**
+   * The restore command of the legacy patched module. It takes one IPv4 entry per write, and the
+   * row must not exist yet.
+   */
+  LEGACY,
+  /**
+   * The restore command of ssyncd's patched module. It takes many entries per write, and keeps
+   * their timestamps and TTL.
+   */
+  RESTORE
+}

@@ -1,0 +1,118 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.KernelTable;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.source.recent.RecentAddress;
+import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.source.recent.TableFiles;
+import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.source.recent.XtRecentModule;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects which write format the loaded xt_recent module supports. ssyncd's patched module is
+ * recognized by its version. The legacy patched module and the stock module both have no version,
+ * so the legacy restore command is tried once with an entry that must be written anyway. A stock
+ * module rejects that command without side effects.
+ */
+final class RecentWriteFormatDetector {
+  private static final Logger log = LoggerFactory.getLogger(RecentWriteFormatDetector.class);
+
+  private final KernelTables tables;
+
+  /**
+   * The detected format for each module build, keyed by version and source version. A different
+   * build is probed again.
+   */
+  private final Map<String, RecentWriteFormat> formatByBuild = new HashMap<>();
+
+  RecentWriteFormatDetector(KernelTables tables) {
+    this.tables = tables;
+  }
+
+  /**
+   * Returns the write format to use. The caller must hold the table's lock. A dry run never probes
+   * the kernel.
+   */
+  RecentWriteFormat detectFormat(
+      KernelTable table,
+      XtRecentModule module,
+      List<RecentEntry> entries,
+      Map<RecentAddress, RecentRow> rows,
+      @Nullable JiffiesMoment moment,
+      boolean dryRun)
+      throws IOException {
+    if (moment == null) {
+      return RecentWriteFormat.STOCK;
+    }
+    if (module.restores()) {
+      return RecentWriteFormat.RESTORE;
+    }
+    String build = module.version() + '/' + module.sourceVersion();
+    RecentWriteFormat known = formatByBuild.get(build);
+    if (known != null || dryRun) {
+      return known == null ? RecentWriteFormat.STOCK : known;
+    }
+    PlannedEntry sample = pickProbeEntry(entries, rows, module.room());
+    if (sample == null) {
+      return RecentWriteFormat.STOCK;
+    }
+    RecentWriteFormat tried = probeLegacyRestore(table, sample, rows, moment);
+    formatByBuild.put(build, tried);
+    log.info(
+        "Probed the xt_recent module. Entries will be written with the {} command format.", tried);
+    return tried;
+  }
+
+  /** Returns an IPv4 entry that the table lacks, or null if there is none or the table is full. */
+  private static @Nullable PlannedEntry pickProbeEntry(
+      List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, int capacity) {
+    if (rows.size() >= capacity) {
+      return null;
+    }
+    for (RecentEntry entry : entries) {
+      RecentAddress address = RecentAddress.of(entry.key().address());
+      if (!address.v6() && !rows.containsKey(address)) {
+        return new PlannedEntry(entry, address, null);
+      }
+    }
+    return null;
+  }
+
+  private RecentWriteFormat probeLegacyRestore(
+      KernelTable table,
+      PlannedEntry sample,
+      Map<RecentAddress, RecentRow> rows,
+      JiffiesMoment moment)
+      throws IOException {
+    try (TableFiles.Commands commands = tables.files().open(table.name())) {
+      new LegacyRestoreWriter(commands, TablePolicy.Hits.PRESENCE, moment).restore(sample);
+    } catch (NoSuchFileException | ClosedChannelException e) {
+      throw e;
+    } catch (IOException e) {
+      log.debug(
+          "The xt_recent module refused a restore command, so ssyncd treats the module as"
+              + " unpatched: {}",
+          e.toString());
+      return RecentWriteFormat.STOCK;
+    }
+    RecentRow row = tables.read(table.name()).get(sample.address());
+    if (row == null
+        || RecentWriteVerifier.verifyRestored(sample.entry(), row, moment).row() == null) {
+      return RecentWriteFormat.STOCK;
+    }
+    rows.put(sample.address(), row);
+    table.written(row, sample.entry());
+    return RecentWriteFormat.LEGACY;
+  }
+}

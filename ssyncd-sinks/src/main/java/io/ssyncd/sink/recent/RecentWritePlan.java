@@ -1,0 +1,389 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.RecentAddress;
+import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.source.recent.TablePolicy;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The plan for writing one xt_recent table: the entries to write, oldest first, and the rows to
+ * remove. A row that is not in the replicated state normally stays. It is removed if this member
+ * wrote it and no packet has touched it since. It is also evicted if the table is full and the row
+ * is among the oldest, as the kernel itself would do.
+ */
+final class RecentWritePlan {
+  private final List<PlannedEntry> writes = new ArrayList<>();
+  private final List<RecentAddress> evictions = new ArrayList<>();
+  private final List<RecentAddress> stale = new ArrayList<>();
+  private final List<PlannedEntry> adopted = new ArrayList<>();
+  private final List<RecentRow> inPlace = new ArrayList<>();
+  private long unchanged;
+  private long expired;
+  private long expiredRowCount;
+  private long deletedRowCount;
+  private long movedClientCount;
+  private long deletedLocallyCount;
+  private long noSpaceCount;
+  private long removed;
+  private final List<RecentAddress> extras = new ArrayList<>();
+
+  private RecentWritePlan() {}
+
+  /** Returns the entries to write, oldest first. */
+  List<PlannedEntry> writes() {
+    return writes;
+  }
+
+  /**
+   * Returns the rows to evict from a full table, oldest first. They are evicted as the new entries
+   * use up the free space.
+   */
+  List<RecentAddress> evictions() {
+    return evictions;
+  }
+
+  /**
+   * Returns the obsolete rows to remove, most of which an earlier write created. Their entries were
+   * deleted from the replicated state, or have expired, or their clients have moved to another
+   * backend. A stock kernel would keep matching such rows, because it recorded the time of the
+   * write.
+   */
+  List<RecentAddress> stale() {
+    return stale;
+  }
+
+  /**
+   * Returns the up-to-date entries whose rows an earlier run of this daemon wrote. Those rows are
+   * not cached yet, and no packet created them.
+   */
+  List<PlannedEntry> adopted() {
+    return adopted;
+  }
+
+  /** Returns the kernel rows that are already up to date and need no write. */
+  List<RecentRow> inPlace() {
+    return inPlace;
+  }
+
+  /** Returns how many of the obsolete rows are removed because their entries have expired. */
+  long expiredRowCount() {
+    return expiredRowCount;
+  }
+
+  /**
+   * Returns how many of the obsolete rows are removed because their entries are no longer in the
+   * replicated state.
+   */
+  long deletedRowCount() {
+    return deletedRowCount;
+  }
+
+  /** Returns the number of entries whose kernel row is already up to date or newer. */
+  long unchanged() {
+    return unchanged;
+  }
+
+  /** Returns the number of entries that are not written because they have expired. */
+  long expired() {
+    return expired;
+  }
+
+  /**
+   * Returns the number of entries that are not written because another table of the farm has a
+   * newer entry for the client.
+   */
+  long movedClientCount() {
+    return movedClientCount;
+  }
+
+  /**
+   * Returns the number of entries that are not restored because they were deleted from the leader's
+   * kernel table and the deletion is not committed yet.
+   */
+  long deletedLocallyCount() {
+    return deletedLocallyCount;
+  }
+
+  /** Returns the number of entries that do not fit into the table. */
+  long noSpaceCount() {
+    return noSpaceCount;
+  }
+
+  /**
+   * Returns the number of rows that are not in the replicated state and are evicted to make space.
+   */
+  long removed() {
+    return removed;
+  }
+
+  /** Returns the rows that are not in the replicated state but are kept. */
+  List<RecentAddress> extras() {
+    return extras;
+  }
+
+  /**
+   * The inputs for planning a write.
+   *
+   * @param command the write format that the kernel supports
+   * @param policy the table's policy
+   * @param newerInOtherTable tests whether another table of the farm has a newer entry for the
+   *     client
+   * @param own tests whether this daemon process wrote a row and the row has no later timestamp
+   * @param untouched like {@code own}, but also excludes a row that a packet hit within the same
+   *     tick
+   * @param known tests whether this daemon process has cached a row for an address
+   * @param authoritative whether a cached row that is missing from the kernel was deleted
+   *     deliberately
+   * @param droppedMs when an address was last deleted from the replicated state, in wall-clock
+   *     milliseconds; empty if unknown
+   * @param seenElsewhereMs when an address was last seen in another table of the farm
+   * @param moment converts jiffies; if null, only missing entries are written
+   * @param capacity the maximum number of rows in the table
+   * @param nowMs the current wall-clock time in milliseconds
+   */
+  record PlanContext(
+      RecentWriteFormat command,
+      TablePolicy policy,
+      Predicate<RecentEntry> newerInOtherTable,
+      Predicate<RecentRow> own,
+      Predicate<RecentRow> untouched,
+      Predicate<RecentAddress> known,
+      boolean authoritative,
+      Function<RecentAddress, OptionalLong> droppedMs,
+      Function<RecentAddress, OptionalLong> seenElsewhereMs,
+      @Nullable JiffiesMoment moment,
+      int capacity,
+      long nowMs) {
+    /**
+     * Returns whether an earlier run of this daemon wrote the row. Such a row is not cached, and
+     * has a TTL of 0 because no packet created it.
+     */
+    boolean isFromEarlierRun(RecentRow row) {
+      return row.ttl() == 0 && !known.test(row.address());
+    }
+
+    /**
+     * Returns whether the row's entry was deleted from the replicated state while another member
+     * was leader, and the client has not used this host since.
+     */
+    boolean wasDeletedAfterLastUse(RecentRow row) {
+      OptionalLong dropped = droppedMs.apply(row.address());
+      return moment != null
+          && !authoritative
+          && dropped.isPresent()
+          && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < dropped.getAsLong();
+    }
+
+    /**
+     * Returns whether the client has used another backend since this row was last refreshed. The
+     * row would send the client to the wrong backend after a failover.
+     */
+    boolean isSuperseded(RecentRow row) {
+      OptionalLong elsewhere = seenElsewhereMs.apply(row.address());
+      return moment != null
+          && elsewhere.isPresent()
+          && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < elsewhere.getAsLong();
+    }
+
+    /**
+     * Returns whether the current or an earlier run of this daemon wrote the row, and no packet has
+     * refreshed it.
+     */
+    boolean isWrittenByThisMember(RecentRow row) {
+      return own.test(row) || isFromEarlierRun(row);
+    }
+  }
+
+  /** Builds a plan by comparing the replicated {@code entries} with the kernel's {@code rows}. */
+  static RecentWritePlan of(
+      List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, PlanContext context) {
+    RecentWritePlan plan = new RecentWritePlan();
+    Map<RecentAddress, RecentRow> unknown = new HashMap<>(rows);
+    List<Candidate> candidates = new ArrayList<>();
+    for (RecentEntry entry : entries) {
+      RecentAddress address = RecentAddress.of(entry.key().address());
+      RecentRow row = unknown.remove(address);
+      plan.addCandidate(entry, address, row, context, candidates);
+    }
+    for (RecentRow row : unknown.values()) {
+      if (context.untouched().test(row)
+          || context.wasDeletedAfterLastUse(row)
+          || context.isSuperseded(row)) {
+        // The row's entry has left the replicated state and the client has not returned, so remove
+        // the row too.
+        plan.stale.add(row.address());
+        plan.deletedRowCount++;
+        continue;
+      }
+      candidates.add(
+          new Candidate(lastSeenMs(row, context), row.address(), row, null, RowStatus.EXTRA));
+    }
+    plan.applyCapacityLimit(candidates, context);
+    return plan;
+  }
+
+  /** The result of comparing a replicated entry with its kernel row. */
+  private enum RowStatus {
+    MISSING,
+    /**
+     * The row is older than the entry, or this member wrote it with a timestamp that is too recent.
+     */
+    TIMESTAMP_DIFFERS,
+    IN_PLACE,
+    SKIPPED,
+    EXTRA
+  }
+
+  /** An entry or an existing row that competes for space in the table. */
+  private record Candidate(
+      long seenMs,
+      RecentAddress address,
+      @Nullable RecentRow row,
+      @Nullable RecentEntry entry,
+      RowStatus status) {}
+
+  private void addCandidate(
+      RecentEntry entry,
+      RecentAddress address,
+      @Nullable RecentRow row,
+      PlanContext context,
+      List<Candidate> candidates) {
+    RowStatus status = classify(entry, row, context);
+    if (status == RowStatus.SKIPPED
+        && row != null
+        && (context.isWrittenByThisMember(row) || context.isSuperseded(row))) {
+      stale.add(address);
+      return;
+    }
+    if (status == RowStatus.SKIPPED && row == null) {
+      return;
+    }
+    long seen =
+        row == null ? entry.lastSeenMs() : Math.max(entry.lastSeenMs(), lastSeenMs(row, context));
+    candidates.add(new Candidate(seen, address, row, entry, status));
+  }
+
+  private RowStatus classify(RecentEntry entry, @Nullable RecentRow row, PlanContext context) {
+    if (row == null
+        && context.authoritative()
+        && context.known().test(RecentAddress.of(entry.key().address()))) {
+      deletedLocallyCount++;
+      return RowStatus.SKIPPED;
+    }
+    if (context.command() == RecentWriteFormat.STOCK) {
+      if (context.newerInOtherTable().test(entry)) {
+        movedClientCount++;
+        return RowStatus.SKIPPED;
+      }
+      if (isExpired(entry, context)) {
+        if (row == null) {
+          expired++;
+        } else if (!context.isWrittenByThisMember(row)) {
+          return RowStatus.IN_PLACE;
+        } else {
+          expiredRowCount++;
+        }
+        return RowStatus.SKIPPED;
+      }
+    }
+    if (row == null) {
+      return RowStatus.MISSING;
+    }
+    JiffiesMoment moment = context.moment();
+    if (moment == null) {
+      return RowStatus.IN_PLACE;
+    }
+    long slack = moment.tickMs() + 1;
+    long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
+    // A row that no packet touched should match its entry's time. It can be too recent if it was
+    // written before the jiffies clock was well calibrated.
+    boolean tooYoung =
+        newer > slack
+            && context.command() == RecentWriteFormat.RESTORE
+            && context.untouched().test(row);
+    return newer < -slack || tooYoung ? RowStatus.TIMESTAMP_DIFFERS : RowStatus.IN_PLACE;
+  }
+
+  private static boolean isExpired(RecentEntry entry, PlanContext context) {
+    return context
+        .policy()
+        .persistence()
+        .filter(time -> context.nowMs() - entry.lastSeenMs() >= time.toMillis())
+        .isPresent();
+  }
+
+  /**
+   * Returns when the row was last seen, in wall-clock milliseconds. Without a jiffies clock, every
+   * row counts as the newest, so that none is evicted for its age.
+   */
+  private static long lastSeenMs(RecentRow row, PlanContext context) {
+    JiffiesMoment moment = context.moment();
+    return moment == null ? Long.MAX_VALUE : moment.toWallMs(row.lastSeen());
+  }
+
+  /**
+   * Keeps the most recently seen candidates that fit into the table, and sorts the writes oldest
+   * first.
+   */
+  private void applyCapacityLimit(List<Candidate> candidates, PlanContext context) {
+    candidates.sort(Comparator.comparingLong(Candidate::seenMs));
+    int excess = Math.max(0, candidates.size() - context.capacity());
+    for (int i = 0; i < candidates.size(); i++) {
+      Candidate place = candidates.get(i);
+      if (i < excess) {
+        evictOrRefuse(place);
+      } else {
+        admit(place, context);
+      }
+    }
+    writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
+  }
+
+  private void evictOrRefuse(Candidate place) {
+    if (place.status() == RowStatus.EXTRA) {
+      removed++;
+    } else if (place.status() != RowStatus.SKIPPED) {
+      noSpaceCount++;
+    }
+    if (place.row() != null) {
+      evictions.add(place.address());
+    }
+  }
+
+  private void admit(Candidate place, PlanContext context) {
+    RecentEntry entry = place.entry();
+    switch (place.status()) {
+      case EXTRA -> extras.add(place.address());
+      case IN_PLACE -> {
+        unchanged++;
+        RecentRow row = place.row();
+        if (entry != null
+            && row != null
+            && context.command() == RecentWriteFormat.STOCK
+            && context.isFromEarlierRun(row)) {
+          adopted.add(new PlannedEntry(entry, place.address(), row));
+        } else if (row != null && !context.isFromEarlierRun(row)) {
+          inPlace.add(row);
+        }
+      }
+      case SKIPPED -> {
+        // The skipped entry was already counted, and its row stays unchanged.
+      }
+      case MISSING, TIMESTAMP_DIFFERS -> {
+        if (entry != null) {
+          writes.add(new PlannedEntry(entry, place.address(), place.row()));
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,95 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.JiffiesWidth;
+import io.ssyncd.source.recent.RecentRow;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks a kernel row against the xt_recent entry that was written to it. Packets keep arriving, so
+ * additional newer timestamps are not a mismatch.
+ */
+final class RecentWriteVerifier {
+  /** The rounding error, in jiffies, of converting a timestamp and reading it back. */
+  static final long TOLERANCE_TICKS = 1;
+
+  private RecentWriteVerifier() {}
+
+  /**
+   * The part of a row that results from a write.
+   *
+   * @param row the row without the hits that packets added since, or null if the row does not
+   *     reflect the write
+   * @param stamps the number of written timestamps that the row contains
+   */
+  record VerifiedRow(@Nullable RecentRow row, int stamps) {}
+
+  /**
+   * Verifies a write that preserves timestamps. The row's timestamps must match the entry's most
+   * recent ones.
+   */
+  static VerifiedRow verifyRestored(RecentEntry entry, RecentRow row, JiffiesMoment moment) {
+    long last = moment.toJiffies(entry.lastSeenMs());
+    int own = row.stamps();
+    while (own > 0 && moment.width().since(row.stamp(own - 1), last) > TOLERANCE_TICKS) {
+      own--;
+    }
+    boolean fresh = own < row.stamps();
+    if (own > entry.stamps() || (own == 0 && !fresh) || (!fresh && row.ttl() != entry.ttl())) {
+      return new VerifiedRow(null, 0);
+    }
+    for (int i = 1; i <= own; i++) {
+      if (!timestampMatches(row.stamp(own - i), entry.stampMs(entry.stamps() - i), moment)) {
+        return new VerifiedRow(null, 0);
+      }
+    }
+    // If packets have since replaced all written timestamps, the row still counts as verified.
+    return new VerifiedRow(own == 0 ? row : withOldestTimestamps(row, own), own);
+  }
+
+  /**
+   * Verifies a write that cannot preserve timestamps. The row must have timestamps newer than those
+   * it had before.
+   *
+   * @param before the row before the write, or null if it did not exist
+   * @param row the row after the write
+   * @param hits the number of timestamps that the write added
+   */
+  static VerifiedRow verifyAdded(
+      @Nullable RecentRow before, RecentRow row, int hits, JiffiesWidth width) {
+    int old = 0;
+    if (before != null) {
+      while (old < row.stamps() && width.since(row.stamp(old), before.lastSeen()) <= 0) {
+        old++;
+      }
+    }
+    if (old == row.stamps()) {
+      return new VerifiedRow(null, 0);
+    }
+    int own = Math.min(row.stamps(), old + hits);
+    return new VerifiedRow(withOldestTimestamps(row, own), own);
+  }
+
+  /**
+   * Returns whether a jiffies timestamp matches the written time. It may be slightly earlier,
+   * because the kernel clamps timestamps to its jiffies counter, which can lag.
+   */
+  private static boolean timestampMatches(long stamp, long wallMs, JiffiesMoment moment) {
+    long expected = moment.toJiffies(wallMs);
+    JiffiesWidth width = moment.width();
+    long least = width.since(expected, moment.observed()) > 0 ? moment.observed() : expected;
+    return width.since(stamp, expected) <= TOLERANCE_TICKS
+        && width.since(least, stamp) <= TOLERANCE_TICKS;
+  }
+
+  private static RecentRow withOldestTimestamps(RecentRow row, int stamps) {
+    if (stamps == row.stamps()) {
+      return row;
+    }
+    long[] kept = new long[stamps];
+    Arrays.setAll(kept, row::stamp);
+    return RecentRow.of(row.address(), row.ttl(), kept);
+  }
+}

@@ -1,0 +1,137 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.nft.Refusal;
+import io.ssyncd.source.nft.Refusal.Why;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/** Maps that are made up, and refuse what the kernel refuses. */
+final class FakeNftMaps implements NftMaps {
+  private final Map<String, MapShape> shapes = new TreeMap<>();
+  private final Map<String, Map<Bytes, Element>> elements = new TreeMap<>();
+
+  /** How many elements each write had. */
+  final List<Integer> writes = new ArrayList<>();
+
+  int lists;
+
+  /** The elements that a listing omits, as the kernel's listings do while elements expire. */
+  Predicate<Element> omitted = element -> false;
+
+  /** What happens just before a write. */
+  Runnable before = () -> {};
+
+  /** What happens after it, before the writer hears of it. */
+  Runnable after = () -> {};
+
+  /** By so much the next write is late: it takes as long, and what is left counts from its end. */
+  long lateMs;
+
+  /** Whether a refusal names its element. Older kernels do not. */
+  boolean namesRefusedElements = true;
+
+  /** The elements that the kernel rejects as invalid. */
+  Predicate<Element> invalid = element -> false;
+
+  private List<Refusal> refusal(Bytes key, Why why) {
+    return List.of(new Refusal(namesRefusedElements ? key : null, why));
+  }
+
+  void add(MapShape map) {
+    shapes.put(map.name(), map);
+    elements.put(map.name(), new LinkedHashMap<>());
+  }
+
+  void remove(String map) {
+    shapes.remove(map);
+    elements.remove(map);
+  }
+
+  /** The elements of a map, as packets see them. */
+  Map<Bytes, Element> liveElements(String map) {
+    Map<Bytes, Element> its = elements.get(map);
+    its.values().removeIf(each -> each.endMs() != 0 && each.endMs() <= System.currentTimeMillis());
+    return its;
+  }
+
+  private Map<Bytes, Element> requireElements(MapShape map) throws NoSuchFileException {
+    if (!shapes.containsKey(map.name())) {
+      throw new NoSuchFileException(map.name());
+    }
+    return liveElements(map.name());
+  }
+
+  @Override
+  public List<MapShape> all() {
+    return List.copyOf(shapes.values());
+  }
+
+  @Override
+  public Optional<MapShape> find(String name) {
+    return Optional.ofNullable(shapes.get(name));
+  }
+
+  @Override
+  public void list(MapShape map, Consumer<Element> each) throws IOException {
+    lists++;
+    List.copyOf(requireElements(map).values()).stream().filter(omitted.negate()).forEach(each);
+  }
+
+  @Override
+  public List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException {
+    Map<Bytes, Element> there = requireElements(map);
+    return keys.stream().filter(there::containsKey).map(there::get).toList();
+  }
+
+  @Override
+  public List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
+      throws IOException {
+    before.run();
+    writes.add(add.size());
+    Map<Bytes, Element> next = new LinkedHashMap<>(requireElements(map));
+    for (Bytes key : delete) {
+      if (next.remove(key) == null) {
+        return refusal(key, Why.GONE);
+      }
+    }
+    for (Element each : add) {
+      if (invalid.test(each)) {
+        return refusal(each.key(), Why.OTHER);
+      }
+      if (next.containsKey(each.key())) {
+        return refusal(each.key(), Why.THERE);
+      }
+      if (map.size() > 0 && next.size() == map.size()) {
+        return refusal(each.key(), Why.FULL);
+      }
+      next.put(
+          each.key(),
+          new Element(each.key(), each.data(), each.timeoutMs(), each.endMs() + lateMs));
+    }
+    elements.put(map.name(), next);
+    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(lateMs));
+    lateMs = 0;
+    after.run();
+    return List.of();
+  }
+
+  @Override
+  public void close() {
+    // Nothing to let go of.
+  }
+}

@@ -1,0 +1,87 @@
+package io.ssyncd.sink.pound;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.HttpSession;
+import org.junit.jupiter.api.Test;
+
+/** Pound takes what it is written, and has it not, or at another backend: said, and mended. */
+class PoundLostWritesTest extends PoundFixture {
+  @Test
+  void warnsAboutLostPromotionWritesAndRetriesThem() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.put(session(0, 0, 0, "moved", 5));
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    pound.dropsWrites = true;
+    table.put(session(0, 0, 1, "moved", 1));
+    table.put(session(0, 0, 1, "missing", 1));
+    endpoint.sink().write(WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE));
+    awaitWithTimeout().until(() -> !endpoint.sink().warnings().isEmpty());
+    assertThat(endpoint.sink().warnings().get(0).text()).contains("wrote 2 sessions", " 2 of them");
+    pound.dropsWrites = false;
+    ScopeReport next = endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0);
+    assertThat(next.applied()).isEqualTo(2);
+    assertThat(next.complete()).isTrue();
+  }
+
+  @Test
+  void detectsLostStandbySyncWriteInNextDump() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    for (int i = 0; i < 2000; i++) {
+      HttpSession session = session(0, 0, 0, "k" + i, 1);
+      pound.put(session);
+      table.put(session);
+    }
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    assertThat(write(endpoint).unchanged()).isEqualTo(2000);
+    pound.dropsWrites = true;
+    commit(endpoint, session(0, 0, 1, "lost", 0));
+    int dumps = pound.requests.get();
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
+        .isEqualTo(1);
+    assertThat(pound.requests).hasValue(dumps);
+    pound.dropsWrites = false;
+    pound.dropConnections();
+    awaitWithTimeout().until(() -> pound.requests.get() > dumps);
+    awaitLive(endpoint);
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
+        .isEqualTo(1);
+  }
+
+  @Test
+  void rewritesMismatchedSessionOnNextWrite() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.put(session(0, 0, 0, "moved", 5));
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    assertThat(write(endpoint).complete()).isTrue();
+    pound.dropsWrites = true;
+    commit(endpoint, session(0, 0, 1, "moved", 1));
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).mismatched())
+        .isEqualTo(1);
+    pound.dropsWrites = false;
+    assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
+        .isEqualTo(1);
+  }
+
+  @Test
+  void reportsSessionsMissingFromReadBackAsMismatched() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    pound.put(session(0, 0, 0, "there", 0));
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    pound.dropsWrites = true;
+    table.put(session(0, 0, 0, "there", 1));
+    table.put(session(0, 0, 0, "a", 1));
+    table.put(session(0, 0, 1, "b", 1));
+    ScopeReport report = write(endpoint);
+    assertThat(report.applied()).isZero();
+    assertThat(report.unchanged()).isEqualTo(1);
+    assertThat(report.mismatched()).isEqualTo(2);
+    assertThat(report.complete()).isFalse();
+  }
+}

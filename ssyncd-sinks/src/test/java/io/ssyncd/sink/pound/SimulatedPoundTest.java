@@ -1,0 +1,13 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.testkit.PoundProcess;
+import java.io.IOException;
+import java.nio.file.Path;
+
+class SimulatedPoundTest extends PoundContract {
+  @Override
+  PoundProcess start(Path where, Farm farm) throws IOException {
+    return PoundProcess.startSimulator(where, farm);
+  }
+}

@@ -1,0 +1,120 @@
+package io.ssyncd.sink.pound;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.pound.standin.PoundSimulator;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.table.TableView;
+import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A standby whose Pound has two backends in each service. */
+class UnmappableSessionsTest extends PoundFixture {
+  private PoundSimulator pound;
+  private PoundEndpoint endpoint;
+  private UnmappableSessions misfits;
+  private Optional<String> sameDigest;
+
+  @BeforeEach
+  void connect() throws Exception {
+    // Disables the first backend of the second listener.
+    String text = Files.readString(cfg);
+    FileTime modified = Files.getLastModifiedTime(cfg);
+    Files.writeString(cfg, text.replace("Address 10.2.1.1", "Address 10.2.1.1\nDisabled 1"));
+    Files.setLastModifiedTime(cfg, modified);
+    pound = pound();
+    endpoint = endpoint();
+    awaitLive(endpoint);
+    misfits = new UnmappableSessions(endpoint.link());
+    sameDigest = endpoint.configurationDigest();
+    misfits.learnLeadersDigest(sameDigest);
+  }
+
+  private Readiness check() {
+    misfits.check(table);
+    return misfits.readiness();
+  }
+
+  private void apply(Mutation mutation) {
+    table.apply(mutation);
+    misfits.onMutationsApplied(List.of(mutation));
+  }
+
+  @Test
+  void reportsRefusalReasonUntilSessionIsDeleted() {
+    assertThat(check()).isEqualTo(Readiness.READY);
+    HttpSession moved =
+        new HttpSession(httpKey(0, 0, "secret"), 0, Bytes.utf8("10.9.9.9"), nowS.get() * 1000);
+    apply(new Mutation.Put(moved));
+    assertThat(check().reason()).contains("address-changed").doesNotContain("secret");
+    assertThat(misfits.warning()).map(Warning::code).contains("sessions-refused");
+
+    apply(new Mutation.Delete(moved.key()));
+    assertThat(check()).isEqualTo(Readiness.READY);
+    assertThat(misfits.warning()).isEmpty();
+  }
+
+  @Test
+  void isNotReadyWhenSessionUsesBackendThatOnlyLeaderHas() {
+    misfits.learnLeadersDigest(Optional.of("another"));
+    table.put(session(0, 0, 2, "anna", 0));
+    assertThat(check().reason()).contains("unknown-backend");
+
+    misfits.learnLeadersDigest(sameDigest);
+    assertThat(check()).as("removed on all members").isEqualTo(Readiness.READY);
+    misfits.learnLeadersDigest(Optional.of("an unrelated later change"));
+    assertThat(check()).isEqualTo(Readiness.READY);
+  }
+
+  /** The leader's file has been edited too, but its Pound has not been restarted. */
+  @Test
+  void isNotReadyForUnknownBackendUntilThisMemberLeads() {
+    assertThat(check()).isEqualTo(Readiness.READY);
+    apply(new Mutation.Put(session(0, 0, 2, "anna", 0)));
+    assertThat(check().reason()).contains("unknown-backend");
+
+    misfits.learnLeadersDigest(Optional.empty());
+    assertThat(misfits.readiness()).isEqualTo(Readiness.READY);
+    assertThat(check()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void isNotReadyWhenSessionUsesLocallyDisabledBackend() {
+    assertThat(check()).isEqualTo(Readiness.READY);
+    apply(new Mutation.Put(session(1, 0, 0, "anna", 0)));
+    assertThat(check().reason()).contains("disables their backend");
+  }
+
+  @Test
+  void aDeadPoundIsReportedWhileTheScanIsBlocked() throws Exception {
+    Semaphore scan = new Semaphore(0);
+    closeAfterTest(() -> scan.release(Integer.MAX_VALUE));
+    TableView slow =
+        (TableView)
+            Proxy.newProxyInstance(
+                TableView.class.getClassLoader(),
+                new Class<?>[] {TableView.class},
+                (proxy, method, arguments) -> {
+                  if (method.getName().equals("records")) {
+                    scan.acquire();
+                  }
+                  return method.invoke(table, arguments);
+                });
+    awaitWithTimeout().until(() -> endpoint.readiness(slow).isPresent() && scan.hasQueuedThreads());
+    pound.close();
+    awaitWithTimeout()
+        .until(
+            () -> endpoint.readiness(slow).orElseThrow(),
+            Readiness.unavailable("Pound is not reachable (pound-unreachable)")::equals);
+  }
+}

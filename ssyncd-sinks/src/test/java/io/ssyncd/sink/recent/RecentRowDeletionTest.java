@@ -1,0 +1,150 @@
+package io.ssyncd.sink.recent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Rows that were written here and are over, or that somebody took out. */
+class RecentRowDeletionTest extends RecentSinkFixture {
+  @ParameterizedTest
+  @EnumSource(
+      value = RecentWriteFormat.class,
+      names = {"STOCK", "RESTORE"})
+  void removesRestoredRowOfDeletedEntryUnlessPacketRefreshedIt(RecentWriteFormat command)
+      throws Exception {
+    kernel(command, List.of());
+    RecentEntry gone = replicateEntry("T", v4(1), 5000);
+    RecentEntry seenHere = replicateEntry("T", v4(2), 5000);
+    replicateEntry("T", v4(3), 5000);
+    writeTableT();
+    kernel.packet("T", v4(2), -60 * FakeKernel.HZ);
+    kernel.packet("T", v4(4), FakeKernel.HZ);
+    cluster.apply(new Mutation.Delete(gone.key()));
+    cluster.apply(new Mutation.Delete(seenHere.key()));
+
+    ScopeReport report = writeTableT();
+
+    assertThat(commands()).containsExactly("-10.0.0.1");
+    assertThat(report.removed()).isEqualTo(1);
+    assertThat(report.extra()).as("seen by packets here").isEqualTo(2);
+    assertThat(report.unchanged()).isEqualTo(1);
+    assertThat(report.notes()).anyMatch(note -> note.matches(".*removed.*replicated state.*"));
+    assertThat(writeTableT().removed()).isZero();
+  }
+
+  /** The leader's clock was known only after the first write: what was written was too young. */
+  @ParameterizedTest
+  @EnumSource(
+      value = RecentWriteFormat.class,
+      names = {"STOCK", "RESTORE"})
+  void rewritesRestoredRowWithTooNewTimestampUnlessPacketRefreshedIt(RecentWriteFormat command)
+      throws Exception {
+    kernel(command, List.of());
+    for (int i = 1; i <= 2; i++) {
+      replicateEntry("T", v4(i), 5000);
+    }
+    writeTableT();
+    kernel.packet("T", v4(2), 0);
+    for (int i = 1; i <= 2; i++) {
+      replicateEntry("T", v4(i), 35_000);
+    }
+
+    ScopeReport report = writeTableT();
+
+    boolean keepsAges = command == RecentWriteFormat.RESTORE;
+    assertThat(commands()).hasSize(keepsAges ? 1 : 0);
+    assertThat(report.applied()).isEqualTo(keepsAges ? 1 : 0);
+    assertThat(report.unchanged()).isEqualTo(keepsAges ? 1 : 2);
+    assertThat(report.complete()).isTrue();
+    writeTableT();
+    assertThat(commands()).isEmpty();
+  }
+
+  /** The source has not said so yet, or the log has not taken it: the write brought it back. */
+  @Test
+  void doesNotRestoreRowsDeletedLocallyOnLeader() throws Exception {
+    boolean[] leaderTerm = {true};
+    replicateEntry("T", v4(1), 500);
+    replicateEntry("T", v4(2), 500);
+    kernel.packet("T", v4(3), 0);
+    replicateEntry("T", v4(3), 500);
+    write(() -> leaderTerm[0]);
+    assertThat(kernel.rows("T")).hasSize(3);
+    kernel.rows("T").remove(v4(1));
+    kernel.rows("T").remove(v4(3));
+    replicateEntry("T", v4(4), 500);
+
+    ScopeReport report = write(() -> leaderTerm[0]);
+
+    assertThat(kernel.rows("T")).containsOnlyKeys(v4(2), v4(4));
+    assertThat(report.complete()).isTrue();
+    assertThat(report.notes()).anyMatch(note -> note.startsWith("2 entries were deleted"));
+
+    leaderTerm[0] = false;
+    write(() -> true);
+    assertThat(kernel.rows("T")).as("of another term").hasSize(4);
+
+    kernel.table("T");
+    write(() -> true);
+    assertThat(kernel.rows("T")).as("made anew").hasSize(4);
+  }
+
+  /** Made by packets, or by a hand, while this node led; another leads by now. */
+  @Test
+  void removesLocalRowWhoseEntryWasDeletedAfterLastPacket() throws Exception {
+    for (int host = 1; host <= 3; host++) {
+      kernel.packet("T", v4(host), FakeKernel.HZ);
+      replicateEntry("T", v4(host), 1000);
+    }
+    cluster.apply(new Mutation.Delete(new RecentKey("T", v4(1).toBytes())));
+    cluster.apply(new Mutation.Delete(new RecentKey("T", v4(2).toBytes())));
+    kernel.packet("T", v4(2), -60 * FakeKernel.HZ);
+
+    ScopeReport report = writeTableT();
+
+    assertThat(kernel.rows("T")).as("the second came since").containsOnlyKeys(v4(2), v4(3));
+    assertThat(report.removed()).isEqualTo(1);
+    assertThat(report.extra()).isEqualTo(1);
+  }
+
+  @Test
+  void rowsUnknownToTheClusterStay() throws Exception {
+    kernel.packet("T", v4(9), 1000);
+    replicateEntry("T", v4(1), 1000);
+
+    ScopeReport report = writeTableT();
+
+    assertThat(report.extra()).isEqualTo(1);
+    assertThat(report.removed()).isZero();
+    assertThat(kernel.rows("T")).hasSize(2);
+  }
+
+  @Test
+  void reportsEachTableRecreationOnce() throws Exception {
+    EmptiedRecentTableDetector emptied = new EmptiedRecentTableDetector(tables);
+    assertThat(emptied.findEmptied()).as("before a write").isEmpty();
+    replicateEntry("T", v4(1), 1000);
+    writeTableT();
+    assertThat(emptied.findEmptied()).isEmpty();
+    for (int i = 0; i < 2; i++) {
+      kernel.drop("T");
+      assertThat(emptied.findEmptied()).as("while it is gone").isEmpty();
+      kernel.table("T");
+      assertThat(emptied.findEmptied()).containsExactly(Scope.table("T"));
+      assertThat(emptied.findEmptied()).as("told already").isEmpty();
+      assertThat(writeTableT().applied()).isEqualTo(1);
+      assertThat(emptied.findEmptied()).isEmpty();
+    }
+    sink.clear(Set.of(), name -> {});
+    assertThat(emptied.findEmptied()).as("on an operator's word").isEmpty();
+  }
+}

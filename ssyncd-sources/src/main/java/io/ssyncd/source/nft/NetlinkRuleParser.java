@@ -1,0 +1,241 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.session.Bytes;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the netlink messages that describe one table, its chains, its rules, and the maps that
+ * select a chain or a backend. The numbers are those of the attribute enums in {@code nf_tables.h}.
+ */
+final class NetlinkRuleParser {
+  /**
+   * The attribute that holds the table's name. Table, chain and rule messages all use this number.
+   */
+  static final int TABLE = 1;
+
+  /** The name prefix that nft gives to an anonymous map, which is written inline in a rule. */
+  private static final String ANONYMOUS_MAP = "__map";
+
+  private static final int TABLE_FLAGS = 2;
+  private static final int DORMANT = 0x1;
+  private static final int CHAIN_NAME = 3;
+  private static final int CHAIN_HOOK = 4;
+  private static final int CHAIN_TYPE = 7;
+  private static final int HOOK_NUMBER = 1;
+  private static final int PREROUTING = 0;
+  private static final int RULE_CHAIN = 2;
+  private static final int RULE_EXPRESSIONS = 4;
+  private static final int EXPRESSION_NAME = 1;
+  private static final int EXPRESSION_DATA = 2;
+
+  /** The attribute that holds the set's name in {@code lookup} and {@code dynset} expressions. */
+  private static final int SET = 1;
+
+  private static final int LOOKUP_DESTINATION = 3;
+  private static final int VERDICT_REGISTER = 0;
+  private static final int IMMEDIATE_DESTINATION = 1;
+  private static final int IMMEDIATE_DATA = 2;
+  private static final int ELEMENT_DATA = 2;
+  private static final int DATA_VALUE = 1;
+  private static final int DATA_VERDICT = 2;
+  private static final int VERDICT_CHAIN = 2;
+  private static final int NAT_TYPE = 1;
+  private static final int NAT_FAMILY = 2;
+  private static final int NAT_FIRST_ADDRESS = 3;
+  private static final int NAT_LAST_ADDRESS = 4;
+  private static final int TARGET_NAME = 1;
+  private static final int DNAT = 1;
+  private static final int IPV4 = 2;
+  private static final int IPV6 = 10;
+
+  private final int tableFamily;
+  private final String table;
+  private final ChainGraph graph = new ChainGraph();
+
+  /** For each map that the rules depend on, the callbacks that process its elements. */
+  private final Map<String, List<Consumer<NetlinkAttributes>>> elementReaders = new HashMap<>();
+
+  /** The operand in each nftables register, if the directly preceding expressions have set it. */
+  private final Map<Long, Operand> registers = new HashMap<>();
+
+  /** The content of an nftables register: a constant, or the result of a lookup in {@code map}. */
+  private record Operand(Bytes constant, @Nullable String map) {}
+
+  NetlinkRuleParser(int tableFamily, String table) {
+    this.tableFamily = tableFamily;
+    this.table = table;
+  }
+
+  void onTable(NetlinkMessages message) {
+    if (isForThisTable(message) && (message.attributes().number(TABLE_FLAGS) & DORMANT) != 0) {
+      graph.setDormant();
+    }
+  }
+
+  void onChain(NetlinkMessages message) {
+    NetlinkAttributes hook = message.attributes();
+    if (isForThisTable(message) && hook.find(CHAIN_HOOK)) {
+      ChainGraph.Chain chain = graph.chain(message.attributes().text(CHAIN_NAME));
+      chain.hooked = true;
+      chain.natAtPrerouting =
+          hook.nested().number(HOOK_NUMBER) == PREROUTING
+              && message.attributes().text(CHAIN_TYPE).equals("nat");
+    }
+  }
+
+  void onRule(NetlinkMessages message) {
+    NetlinkAttributes list = message.attributes();
+    if (!isForThisTable(message) || !list.find(RULE_EXPRESSIONS)) {
+      return;
+    }
+    ChainGraph.Chain chain = graph.chain(message.attributes().text(RULE_CHAIN));
+    chain.hasRules = true;
+    registers.clear();
+    for (NetlinkAttributes each = list.nested(); each.next(); ) {
+      String name = each.nested().text(EXPRESSION_NAME);
+      chain.snat |= name.equals("masq");
+      NetlinkAttributes data = each.nested();
+      if (data.find(EXPRESSION_DATA)) {
+        parseExpression(name, data, chain);
+      }
+    }
+  }
+
+  private void parseExpression(String name, NetlinkAttributes data, ChainGraph.Chain chain) {
+    switch (name) {
+      case "dynset" -> chain.maps.add(data.nested().text(SET));
+      case "lookup" -> parseLookup(data, chain);
+      case "immediate" -> {
+        chain.targets.add(readJumpTarget(data.nested(), IMMEDIATE_DATA));
+        registers.put(
+            data.nested().number(IMMEDIATE_DESTINATION),
+            new Operand(readValue(data.nested(), IMMEDIATE_DATA), null));
+      }
+      case "nat" -> parseNat(data, chain);
+      case "target" -> parseIptablesTarget(data.nested().text(TARGET_NAME), chain);
+      default -> registers.clear(); // An unknown expression may overwrite any register.
+    }
+  }
+
+  private void parseLookup(NetlinkAttributes data, ChainGraph.Chain chain) {
+    String map = data.nested().text(SET);
+    chain.maps.add(map);
+    NetlinkAttributes destination = data.nested();
+    if (!destination.find(LOOKUP_DESTINATION)) {
+      return;
+    }
+    if (destination.number() == VERDICT_REGISTER) {
+      readElements(map, element -> chain.targets.add(readJumpTarget(element, ELEMENT_DATA)));
+    } else {
+      registers.put(destination.number(), new Operand(Bytes.EMPTY, map));
+    }
+  }
+
+  private void parseNat(NetlinkAttributes data, ChainGraph.Chain chain) {
+    if (data.nested().number(NAT_TYPE) != DNAT) {
+      chain.snat = true;
+      return;
+    }
+    long family = data.nested().number(NAT_FAMILY);
+    chain.dnat4 |= family != IPV6;
+    chain.dnat6 |= family != IPV4;
+    long register = data.nested().number(NAT_FIRST_ADDRESS);
+    Operand address = registers.get(register);
+    int length = family == IPV6 ? 16 : 4;
+    if (address == null || data.nested().number(NAT_LAST_ADDRESS) != register) {
+      chain.unknownBackends = true;
+    } else if (address.map() == null) {
+      addBackend(chain, address.constant(), length);
+    } else if (address.map().startsWith(ANONYMOUS_MAP)) {
+      readElements(
+          address.map(), element -> addBackend(chain, readValue(element, ELEMENT_DATA), length));
+    } else {
+      // Do not read a named map, because it may hold a very large number of client entries.
+      chain.unknownBackends = true;
+    }
+  }
+
+  /** iptables-nft stores its targets by name instead of as nat expressions. */
+  private void parseIptablesTarget(String name, ChainGraph.Chain chain) {
+    chain.snat |= name.equals("SNAT") || name.equals("MASQUERADE");
+    if (name.equals("DNAT")) {
+      chain.dnat4 |= tableFamily != IPV6;
+      chain.dnat6 |= tableFamily != IPV4;
+      chain.unknownBackends = true;
+    }
+  }
+
+  /**
+   * Adds the IP address at the start of {@code value} to the chain's backends. A port may follow
+   * the address.
+   */
+  private static void addBackend(ChainGraph.Chain chain, Bytes value, int length) {
+    if (value.length() == 0) {
+      return; // An element that marks the end of an interval has no value.
+    }
+    try {
+      chain.backends.add(InetAddress.getByAddress(Arrays.copyOf(value.toArray(), length)));
+    } catch (UnknownHostException e) {
+      throw new AssertionError("An address has 4 or 16 bytes.", e);
+    }
+  }
+
+  private void readElements(String map, Consumer<NetlinkAttributes> reader) {
+    elementReaders.computeIfAbsent(map, unused -> new ArrayList<>()).add(reader);
+  }
+
+  /**
+   * Returns the named and anonymous maps whose elements are needed to interpret the rules parsed so
+   * far.
+   */
+  Set<String> neededMaps() {
+    return elementReaders.keySet();
+  }
+
+  /** Reads a message with elements of one of the {@link #neededMaps}. */
+  void onElements(String map, NetlinkMessages message) {
+    NetlinkAttributes list = message.attributes();
+    if (list.find(NftElementCodec.LIST)) {
+      for (NetlinkAttributes each = list.nested(); each.next(); ) {
+        for (Consumer<NetlinkAttributes> reader : elementReaders.getOrDefault(map, List.of())) {
+          reader.accept(each.nested());
+        }
+      }
+    }
+  }
+
+  /** Returns the bytes of a data attribute, or empty bytes if the attribute is a verdict. */
+  private static Bytes readValue(NetlinkAttributes in, int dataAttribute) {
+    if (!in.find(dataAttribute)) {
+      return Bytes.EMPTY;
+    }
+    NetlinkAttributes data = in.nested();
+    return data.find(DATA_VALUE) ? data.bytes() : Bytes.EMPTY;
+  }
+
+  /** Returns the chain that a jump or goto names, or an empty string for any other data. */
+  private static String readJumpTarget(NetlinkAttributes in, int dataAttribute) {
+    if (!in.find(dataAttribute)) {
+      return "";
+    }
+    NetlinkAttributes data = in.nested();
+    return data.find(DATA_VERDICT) ? data.nested().text(VERDICT_CHAIN) : "";
+  }
+
+  private boolean isForThisTable(NetlinkMessages message) {
+    return message.attributes().text(TABLE).equals(table);
+  }
+
+  TableRules rules() {
+    return graph.rules();
+  }
+}

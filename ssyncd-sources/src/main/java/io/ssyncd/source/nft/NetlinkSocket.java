@@ -1,0 +1,322 @@
+package io.ssyncd.source.nft;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import jnr.constants.platform.Errno;
+import jnr.ffi.LastError;
+import jnr.ffi.LibraryLoader;
+import jnr.ffi.Runtime;
+import jnr.ffi.annotations.In;
+import jnr.ffi.annotations.Out;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A netfilter netlink socket in the network namespace of the thread that opens it ({@code man 7
+ * netlink}). The constants are valid on all Linux architectures except MIPS, PowerPC and SPARC. Not
+ * thread-safe.
+ */
+final class NetlinkSocket implements Closeable {
+  /** The receive timeout. The kernel normally produces a response during the send call itself. */
+  static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final int AF_NETLINK = 16;
+  private static final int SOCK_RAW = 3;
+  private static final int SOCK_CLOEXEC = 0x80000;
+  private static final int NETLINK_NETFILTER = 12;
+  private static final int SOL_SOCKET = 1;
+  private static final int SO_SNDBUF = 7;
+  private static final int SO_RCVBUF = 8;
+  private static final int SO_RCVTIMEO = 20;
+  private static final int SO_SNDBUFFORCE = 32;
+  private static final int SO_RCVBUFFORCE = 33;
+  private static final int SOL_NETLINK = 270;
+  private static final int NETLINK_ADD_MEMBERSHIP = 1;
+  private static final int NETLINK_CAP_ACK = 10;
+  private static final int NETLINK_EXT_ACK = 11;
+  private static final int MSG_DONTWAIT = 0x40;
+  private static final int NLMSG_NOOP = 1;
+
+  /** The size of {@code struct sockaddr_nl}, and the offset of its port ID. */
+  private static final int ADDRESS_BYTES = 12;
+
+  private static final int PORT = 4;
+
+  /**
+   * Requests up to this size need no buffer resize, because the default send buffer is three times
+   * as large.
+   */
+  private static final int SAFE_SEND_BYTES = 64 * 1024;
+
+  /** The size of the receive buffer. The kernel sends at most 32 KB per datagram of a dump. */
+  private static final int DATAGRAM_BYTES = 64 * 1024;
+
+  /**
+   * The required libc functions. The interface is public because jnr-ffi generates a class that
+   * implements it.
+   */
+  public interface LibC {
+    /** See {@code man 2 socket}. */
+    int socket(int domain, int type, int protocol);
+
+    /** See {@code man 2 bind}. */
+    int bind(int fd, @In ByteBuffer address, int length);
+
+    /** See {@code man 2 getsockname}. */
+    int getsockname(int fd, @Out ByteBuffer address, ByteBuffer length);
+
+    /** See {@code man 2 setsockopt}. */
+    int setsockopt(int fd, int level, int name, @In ByteBuffer value, int length);
+
+    /** See {@code man 2 send}. */
+    long send(int fd, @In ByteBuffer bytes, long length, int flags);
+
+    /** See {@code man 2 recv}. */
+    long recv(int fd, @Out ByteBuffer bytes, long length, int flags);
+
+    /** See {@code man 2 close}. */
+    int close(int fd);
+  }
+
+  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
+  private static final Runtime RUNTIME = Runtime.getRuntime(LIBC);
+
+  /**
+   * The port IDs of this process's netlink sockets. Change events carry the originator's port ID,
+   * so ssyncd can recognise its own changes.
+   */
+  private static final Set<Integer> OWN_PORT_IDS = ConcurrentHashMap.newKeySet();
+
+  private final int fd;
+  private final int port;
+
+  /**
+   * The receive buffer. It is reused because direct memory is expensive to allocate and is freed
+   * late.
+   */
+  private final ByteBuffer in = allocateNativeBuffer(DATAGRAM_BYTES);
+
+  private int sendBuffer = SAFE_SEND_BYTES;
+  private long calledMs;
+  private long datagramCreatedMs;
+
+  NetlinkSocket() throws IOException {
+    fd = LIBC.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+    check("socket", fd);
+    try {
+      ByteBuffer address = allocateNativeBuffer(ADDRESS_BYTES).putShort(0, (short) AF_NETLINK);
+      check("bind", LIBC.bind(fd, address, ADDRESS_BYTES));
+      ByteBuffer length = allocateNativeBuffer(Integer.BYTES).putInt(0, ADDRESS_BYTES);
+      check("getsockname", LIBC.getsockname(fd, address, length));
+      port = address.getInt(PORT);
+      OWN_PORT_IDS.add(port);
+      setOption(SOL_NETLINK, NETLINK_CAP_ACK, 1);
+      setOption(SOL_NETLINK, NETLINK_EXT_ACK, 1);
+      ByteBuffer timeout =
+          allocateNativeBuffer(2 * Long.BYTES).putLong(0, RESPONSE_TIMEOUT.toSeconds());
+      check("setsockopt", LIBC.setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, timeout, 2 * Long.BYTES));
+    } catch (IOException e) {
+      LIBC.close(fd);
+      throw e;
+    }
+  }
+
+  /**
+   * Forces class initialisation, which loads the native library.
+   *
+   * @throws LinkageError if the library that calls libc cannot be loaded
+   */
+  static void load() {}
+
+  static boolean isOwnPortId(int port) {
+    return OWN_PORT_IDS.contains(port);
+  }
+
+  /**
+   * Subscribes to a netlink multicast group.
+   *
+   * @param bufferBytes the size of the socket's receive buffer
+   */
+  void joinGroup(int group, int bufferBytes) throws IOException {
+    setBuffer(SO_RCVBUFFORCE, SO_RCVBUF, bufferBytes);
+    setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group);
+  }
+
+  /**
+   * Waits for a bounded time for events of the subscribed multicast groups.
+   *
+   * @return the events, which may be none; null if events were lost
+   */
+  @Nullable NetlinkMessages awaitEvents() throws IOException {
+    return receiveEvents(0);
+  }
+
+  /** Like {@link #awaitEvents}, but never waits. */
+  @Nullable NetlinkMessages pollEvents() throws IOException {
+    return receiveEvents(MSG_DONTWAIT);
+  }
+
+  private @Nullable NetlinkMessages receiveEvents(int flags) throws IOException {
+    long length = read(flags);
+    if (length < 0 && lastErrno() == Errno.ENOBUFS.intValue()) {
+      return null;
+    }
+    in.limit(length < 0 && lastErrno() == Errno.EAGAIN.intValue() ? 0 : check("recv", length));
+    return new NetlinkMessages(in);
+  }
+
+  /** Lets a thread go on that waits in {@link #awaitEvents}; from any thread. */
+  void wake() {
+    ByteBuffer nothing =
+        new NetlinkRequestBuilder()
+            .beginMessage(NLMSG_NOOP, NetlinkRequestBuilder.ACK, 0, 0)
+            .endMessage()
+            .toBuffer();
+    LIBC.send(fd, nothing, nothing.remaining(), 0);
+  }
+
+  /** Receives each message of a netlink response. */
+  interface ResponseHandler {
+    void onMessage(NetlinkMessages message) throws IOException;
+  }
+
+  /**
+   * Sends the requests in one datagram, and passes the responses to the handler until the last
+   * expected response is complete.
+   *
+   * @param what the subject to name in a timeout error
+   * @param last the sequence number of the last request that gets a response
+   */
+  void sendAndReceive(
+      String what, NetlinkRequestBuilder requests, int last, ResponseHandler handler)
+      throws IOException {
+    send(requests.toBuffer());
+    ByteBuffer datagram = receive(what);
+    try {
+      while (!dispatchResponses(datagram, requests.firstSequence(), last, handler)) {
+        datagram = receive(what);
+      }
+    } catch (RuntimeException e) {
+      // Read the rest of the dump, because an unfinished dump keeps the socket busy.
+      while (!dispatchResponses(datagram, requests.firstSequence(), last, message -> {})) {
+        datagram = receive(what);
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Passes the messages of one datagram to the handler, skipping responses to earlier requests.
+   * Returns whether the last response is complete.
+   */
+  private static boolean dispatchResponses(
+      ByteBuffer datagram, int first, int last, ResponseHandler handler) throws IOException {
+    NetlinkMessages messages = new NetlinkMessages(datagram);
+    boolean complete = false;
+    while (messages.next()) {
+      // Compare by subtraction, because sequence numbers wrap around.
+      if (messages.sequence() - first >= 0 && messages.sequence() - last <= 0) {
+        complete |= messages.isEndOfResponse() && messages.sequence() == last;
+        handler.onMessage(messages);
+      }
+    }
+    return complete;
+  }
+
+  /** Sends all messages in one datagram, as an nftables transaction requires. */
+  private void send(ByteBuffer messages) throws IOException {
+    if (messages.remaining() > sendBuffer) {
+      setBuffer(SO_SNDBUFFORCE, SO_SNDBUF, messages.remaining());
+      sendBuffer = messages.remaining();
+    }
+    calledMs = System.currentTimeMillis();
+    long sent;
+    do {
+      sent = LIBC.send(fd, messages, messages.remaining(), 0);
+    } while (sent < 0 && lastErrno() == Errno.EINTR.intValue());
+    check("send", sent);
+  }
+
+  /** Receives the next datagram of a response. The returned buffer is valid until the next call. */
+  private ByteBuffer receive(String what) throws IOException {
+    datagramCreatedMs = calledMs;
+    calledMs = System.currentTimeMillis();
+    long length = read(0);
+    if (length < 0 && lastErrno() == Errno.EAGAIN.intValue()) {
+      throw new IOException(
+          what
+              + ": the kernel did not respond to a netlink request within "
+              + RESPONSE_TIMEOUT.toSeconds()
+              + " s");
+    }
+    return in.limit(check("recv", length));
+  }
+
+  private long read(int flags) {
+    long length;
+    do {
+      length = LIBC.recv(fd, in.clear(), in.capacity(), flags);
+    } while (length < 0 && lastErrno() == Errno.EINTR.intValue());
+    return length;
+  }
+
+  /**
+   * Returns when the kernel created the last received datagram, in milliseconds since 1970. The
+   * kernel prepares each datagram during the system call before the one that returns it.
+   */
+  long datagramCreatedMs() {
+    return datagramCreatedMs;
+  }
+
+  /** Returns the symbolic name and the description of an errno value. */
+  static String describeErrno(int error) {
+    Errno name = Errno.valueOf(error);
+    return name.name() + " (" + name.description() + ")";
+  }
+
+  /** Allocates a direct buffer in host byte order, for use in system calls. */
+  static ByteBuffer allocateNativeBuffer(int bytes) {
+    return ByteBuffer.allocateDirect(bytes).order(ByteOrder.nativeOrder());
+  }
+
+  /**
+   * Sizes a socket buffer. The forcing option needs CAP_NET_ADMIN in the initial user namespace,
+   * which root in an unprivileged container lacks. The plain option is capped at {@code
+   * net.core.rmem_max} or {@code wmem_max}; see socket(7).
+   */
+  private void setBuffer(int forcing, int plain, int bytes) throws IOException {
+    ByteBuffer value = allocateNativeBuffer(Integer.BYTES).putInt(0, bytes);
+    int result = LIBC.setsockopt(fd, SOL_SOCKET, forcing, value, Integer.BYTES);
+    if (result < 0 && lastErrno() == Errno.EPERM.intValue()) {
+      setOption(SOL_SOCKET, plain, bytes);
+    } else {
+      check("setsockopt", result);
+    }
+  }
+
+  private void setOption(int level, int name, int value) throws IOException {
+    ByteBuffer bytes = allocateNativeBuffer(Integer.BYTES).putInt(0, value);
+    check("setsockopt", LIBC.setsockopt(fd, level, name, bytes, Integer.BYTES));
+  }
+
+  private static int lastErrno() {
+    return LastError.getLastError(RUNTIME);
+  }
+
+  private static int check(String call, long result) throws IOException {
+    if (result < 0) {
+      throw new IOException("the netlink call " + call + " failed: " + describeErrno(lastErrno()));
+    }
+    return (int) result;
+  }
+
+  @Override
+  public void close() {
+    OWN_PORT_IDS.remove(port);
+    LIBC.close(fd);
+  }
+}

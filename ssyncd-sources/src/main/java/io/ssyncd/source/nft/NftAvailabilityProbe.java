@@ -1,0 +1,51 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.log.concurrent.Threads;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks whether the nftables maps are readable while the source is not ingesting, for the status
+ * of a follower. The check runs on a background thread when the cached result is old. Thread-safe.
+ */
+final class NftAvailabilityProbe {
+  private static final long CACHE_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final Logger log = LoggerFactory.getLogger(NftAvailabilityProbe.class);
+
+  private final MapsOpener opener;
+  private final AtomicBoolean probing = new AtomicBoolean();
+  private volatile long dueAt = System.nanoTime();
+
+  /** Assumed to be true until the first probe completes. */
+  private volatile boolean available = true;
+
+  NftAvailabilityProbe(MapsOpener opener) {
+    this.opener = opener;
+  }
+
+  /**
+   * Returns the cached result, and starts a background probe if the result is old. Never blocks.
+   */
+  boolean isAvailable() {
+    if (System.nanoTime() - dueAt >= 0 && probing.compareAndSet(false, true)) {
+      Threads.startDaemon("nft-reach", this::probe);
+    }
+    return available;
+  }
+
+  private void probe() {
+    try (NftMaps maps = opener.open()) {
+      log.debug("nftables is readable and has {} maps.", maps.all().size());
+      available = true;
+    } catch (IOException e) {
+      log.debug("Cannot read the nftables maps: {}", e.toString());
+      available = false;
+    } finally {
+      dueAt = System.nanoTime() + CACHE_NANOS;
+      probing.set(false);
+    }
+  }
+}

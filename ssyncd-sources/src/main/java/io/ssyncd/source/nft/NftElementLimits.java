@@ -1,0 +1,44 @@
+package io.ssyncd.source.nft;
+
+import java.util.Collection;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Detects a rate limit, quota or connection limit on an nftables element. Such elements are not
+ * replicated, because a copy without its limit could make a rule drop all of the client's packets.
+ */
+final class NftElementLimits {
+  private static final int NAME = 1;
+
+  /** Expressions that only collect statistics. A replicated element can safely lose their state. */
+  private static final Set<String> HARMLESS = Set.of("counter", "last");
+
+  /** Maps keywords of the nft program to the kernel's expression names. */
+  private static final Map<String, String> WORDS =
+      Map.of("limit", "limit", "quota", "quota", "ct", "connlimit");
+
+  private NftElementLimits() {}
+
+  /** Returns the name of the first limit in a netlink list of expressions, if any. */
+  static Optional<String> findLimit(NetlinkAttributes list) {
+    Optional<String> limit = Optional.empty();
+    while (list.next()) {
+      limit = limit.or(() -> limitNameOf(list.nested()));
+    }
+    return limit;
+  }
+
+  /**
+   * Returns the name of a netlink expression, or empty if the expression only collects statistics.
+   */
+  static Optional<String> limitNameOf(NetlinkAttributes expression) {
+    return Optional.of(expression.text(NAME)).filter(name -> !HARMLESS.contains(name));
+  }
+
+  /** Returns the kernel's name for the first limit among the words of nft output, if any. */
+  static Optional<String> findLimit(Collection<String> words) {
+    return words.stream().filter(WORDS::containsKey).map(WORDS::get).findFirst();
+  }
+}

@@ -1,0 +1,90 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.ProcessorTime;
+import io.ssyncd.source.polled.Reporter;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Deletes expired nftables records that are not in the local kernel. Such elements expired while no
+ * member was scanning, or had expired before they could be written. One instance belongs to one
+ * poller. Not thread-safe.
+ */
+final class NftExpirySweep {
+  /** How long a record is kept after its expiry, to allow for clock differences between members. */
+  static final long GRACE_MS = 10_000;
+
+  private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /**
+   * The pause between sweeps is at least this multiple of a sweep's CPU time, which is about 20 ms
+   * per 100,000 records.
+   */
+  private static final int PAUSE_TO_CPU_RATIO = 200;
+
+  private final NftMapRegistry registry;
+  private final Reporter reporter;
+  private final HostClock clock;
+  private boolean hasRun;
+  private long dueAt;
+
+  NftExpirySweep(NftMapRegistry registry, Reporter reporter, HostClock clock) {
+    this.registry = registry;
+    this.reporter = reporter;
+    this.clock = clock;
+  }
+
+  void sweepIfDue(long now) {
+    if (hasRun && now - dueAt < 0) {
+      return;
+    }
+    hasRun = true;
+    long begin = ProcessorTime.nanos();
+    long nowMs = clock.millis() + clock.behindMillis();
+    for (Scope scope : reporter.table().counts().keySet()) {
+      if (scope.kind() == Kind.NFT) {
+        sweepMap(scope, nowMs);
+      }
+    }
+    dueAt = now + Math.max(PAUSE_NANOS, PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin));
+  }
+
+  private void sweepMap(Scope scope, long nowMs) {
+    NftMapTracker map = registry.get(scope.name());
+    if (map != null && !map.hasCompletedScan()) {
+      return; // Wait for the map's first scan, because the kernel may have newer versions of these
+      // elements.
+    }
+    for (SessionRecord record : reporter.table().records(scope)) {
+      if (reporter.isDropped() || reporter.isSilent()) {
+        return;
+      }
+      if (isExpired(record, nowMs) && record.key() instanceof OpaqueKey key) {
+        if (map == null) {
+          boolean unused = reporter.delete(key);
+        } else {
+          map.deleteExpiredIfAbsent(key);
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns whether a record has expired. Returns false shortly after a forward clock step, which
+   * can make an active client's record look expired.
+   */
+  private boolean isExpired(SessionRecord record, long nowMs) {
+    if (record.usedMs() + GRACE_MS >= nowMs) {
+      return false;
+    }
+    Optional<NftEntry> entry = NftEntry.of(record);
+    return entry.isPresent()
+        && entry.get().endMs() + GRACE_MS < nowMs
+        && !clock.wasSetForwardWithin(entry.get().lifeMs() + GRACE_MS);
+  }
+}

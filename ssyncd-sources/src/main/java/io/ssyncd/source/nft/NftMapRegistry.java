@@ -1,0 +1,217 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.polled.ProcessorTime;
+import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.source.polled.SourceHealth;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Discovers which configured nftables maps exist, and keeps a tracker for each. The records of a
+ * map that disappears stay in the cluster, and are written back when the rules are reloaded.
+ *
+ * <p>One instance belongs to one poller. Only the poller thread calls {@link #discoverIfDue}.
+ */
+final class NftMapRegistry {
+  /**
+   * The pause between map discoveries is at least this multiple of their CPU time, because some
+   * hosts have thousands of sets.
+   */
+  private static final int PAUSE_TO_CPU_RATIO = 100;
+
+  private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final Logger log = LoggerFactory.getLogger(NftMapRegistry.class);
+
+  private final NftConfig config;
+  private final Predicate<MapShape> wasRecreated;
+  private final SourceHealth health;
+  private final Reporter reporter;
+  private final HostClock clock;
+  private final NavigableMap<String, NftMapTracker> trackers = new ConcurrentSkipListMap<>();
+  private boolean beforeFirstDiscovery = true;
+  private volatile boolean stale = true;
+  private long dueAt = System.nanoTime();
+  private long dueIfStaleAt = dueAt;
+  private long missingCheckedAt;
+  private boolean mapRecreated;
+
+  /**
+   * @param wasRecreated tests whether a map was re-created since ssyncd last wrote to it
+   */
+  NftMapRegistry(
+      NftConfig config,
+      Predicate<MapShape> wasRecreated,
+      SourceHealth health,
+      Reporter reporter,
+      HostClock clock) {
+    this.config = config;
+    this.wasRecreated = wasRecreated;
+    this.health = health;
+    this.reporter = reporter;
+    this.clock = clock;
+  }
+
+  /** Returns the sorted names of the maps that the last discovery found. */
+  Set<String> names() {
+    return trackers.keySet();
+  }
+
+  /** Returns the trackers of the maps that the last discovery found. */
+  Collection<NftMapTracker> all() {
+    return trackers.values();
+  }
+
+  /** Returns the tracker of the named map, or null if the map is not tracked. */
+  @Nullable NftMapTracker get(String name) {
+    return trackers.get(name);
+  }
+
+  /** See {@link NftSource#has}. */
+  boolean has(MapShape map, Bytes key) {
+    NftMapTracker followed = trackers.get(map.name());
+    return followed != null
+        && followed.shape().identity().equals(map.identity())
+        && followed.has(key);
+  }
+
+  /**
+   * Brings the next discovery of maps forward, because the ruleset may have changed. May be called
+   * from any thread.
+   */
+  void markStale() {
+    stale = true;
+  }
+
+  long nanosUntilDiscovery(long now) {
+    return (stale ? dueIfStaleAt : dueAt) - now;
+  }
+
+  /**
+   * Lists the kernel's maps and updates the trackers if a discovery is due. Returns whether a
+   * discovery ran.
+   */
+  boolean discoverIfDue(NftMaps maps, long now) throws IOException {
+    if (nanosUntilDiscovery(now) > 0) {
+      return false;
+    }
+    stale = false;
+    long begin = ProcessorTime.nanos();
+    Map<String, MapShape> matching = new TreeMap<>();
+    Set<String> all = new HashSet<>();
+    for (MapShape map : maps.all()) {
+      all.add(map.name());
+      if (config.maps().match(map.name())) {
+        matching.put(map.name(), map);
+      }
+    }
+    long minPauseNanos = PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin);
+    dueIfStaleAt = now + minPauseNanos;
+    dueAt = now + Math.max(minPauseNanos, config.interval().toNanos());
+    Map<String, MapShape> followed = new TreeMap<>(matching);
+    followed.values().removeIf(map -> map.objection().isPresent());
+    for (String name : Set.copyOf(trackers.keySet())) {
+      if (!followed.containsKey(name)) {
+        trackers.remove(name);
+        log.warn(
+            "The nftables map {} has disappeared. Its elements stay in the replicated state.",
+            name);
+      }
+    }
+    followed.values().forEach(this::track);
+    beforeFirstDiscovery = false;
+    if (now - missingCheckedAt >= MISSING_CHECK_NANOS) {
+      missingCheckedAt = now;
+      warnAboutMissingMaps(all);
+    }
+    return true;
+  }
+
+  private void track(MapShape map) {
+    NftMapTracker before = trackers.get(map.name());
+    if (before != null && before.shape().identity().equals(map.identity())) {
+      return;
+    }
+    trackers.put(map.name(), new NftMapTracker(map, reporter, clock, config.refreshPercent()));
+    int replicatedCount =
+        reporter.table().counts().getOrDefault(new Scope(Kind.NFT, map.name()), 0);
+    if ((!beforeFirstDiscovery || wasRecreated.test(map)) && replicatedCount > 0) {
+      String text =
+          "The nftables map "
+              + map.name()
+              + " was re-created. Restoring its "
+              + replicatedCount
+              + " replicated elements.";
+      log.warn(text);
+      boolean unused = health.warn(WarningCatalogue.TABLE_EMPTIED.code(), map.name(), text);
+      mapRecreated = true;
+    }
+  }
+
+  /** Returns whether a map with replicated elements was re-created since the last call. */
+  boolean getAndClearRecreated() {
+    boolean was = mapRecreated;
+    mapRecreated = false;
+    return was;
+  }
+
+  private void warnAboutMissingMaps(Set<String> matching) {
+    health.clear(WarningCatalogue.NFT_MAP_MISSING.code());
+    for (String glob : config.maps().unfit(matching)) {
+      health.warn(
+          WarningCatalogue.NFT_MAP_MISSING.code(),
+          glob,
+          "No nftables map on this host matches \""
+              + glob
+              + "\" in nft.maps. Load the farm's rules, or correct the name.");
+    }
+    config
+        .backends()
+        .forEach(
+            (glob, set) -> {
+              if (!matching.contains(set)) {
+                health.warn(
+                    WarningCatalogue.NFT_MAP_MISSING.code(),
+                    set,
+                    "The set "
+                        + set
+                        + ", named in nft.backends, does not exist. Elements are written without"
+                        + " checking that their backend exists.");
+              }
+            });
+    reporter
+        .table()
+        .counts()
+        .forEach(
+            (scope, count) -> {
+              String name = scope.name();
+              if (scope.kind() == Kind.NFT
+                  && config.maps().match(name)
+                  && !matching.contains(name)) {
+                health.warn(
+                    WarningCatalogue.NFT_MAP_MISSING.code(),
+                    name,
+                    "The nftables map "
+                        + name
+                        + " does not exist on this host. Its "
+                        + count
+                        + " elements stay in the replicated state. Load the farm's rules.");
+              }
+            });
+  }
+}

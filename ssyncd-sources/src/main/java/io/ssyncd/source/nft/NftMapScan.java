@@ -1,0 +1,90 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.session.Bytes;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.function.BooleanSupplier;
+
+/**
+ * One scan of an nftables map. The kernel restarts its walk for each chunk of a listing, so the CPU
+ * cost is quadratic: 0.2 s for 100,000 elements and 4 s for 260,000. A lookup by key costs 6
+ * microseconds in any map, so expiring elements of a large map are looked up between listings.
+ */
+final class NftMapScan {
+  /** The maximum number of elements that are looked up by key in one call. */
+  private static final int LOOKUP_BATCH_SIZE = 4_096;
+
+  private final NftMapTracker map;
+  private final long clockSetbackMs;
+  private final BooleanSupplier stopped;
+  private boolean changed;
+
+  /**
+   * @param clockSetbackMs the total of the clock's backward steps
+   * @param stopped when true, aborts the scan with a {@link CancellationException}
+   */
+  NftMapScan(NftMapTracker map, long clockSetbackMs, BooleanSupplier stopped) {
+    this.map = map;
+    this.clockSetbackMs = clockSetbackMs;
+    this.stopped = stopped;
+  }
+
+  /**
+   * Lists the map, then looks up the missing elements by key, because a listing can omit live
+   * elements while others expire.
+   *
+   * @return false if the map was removed or re-created, in which case missing elements are not
+   *     deletions
+   */
+  boolean scanAll(NftMaps from) throws IOException {
+    MapShape shape = map.shape();
+    map.beginScan();
+    from.list(shape, this::onElement);
+    boolean same = lookUpUnseen(from, Long.MAX_VALUE);
+    if (same) {
+      map.endScan();
+    }
+    return same;
+  }
+
+  /**
+   * Looks up the cached elements that are in the last three quarters of their lifetime. Newer
+   * elements need no refresh yet.
+   *
+   * @return false if the map was removed or re-created
+   */
+  boolean checkExpiring(NftMaps from) throws IOException {
+    map.beginExpiryCheck();
+    return lookUpUnseen(from, map.recordTimeMs() + map.lifetimeMs() * 3 / 4);
+  }
+
+  private boolean lookUpUnseen(NftMaps from, long untilMs) throws IOException {
+    MapShape shape = map.shape();
+    List<Bytes> missing = map.unseenKeys(LOOKUP_BATCH_SIZE, untilMs);
+    while (!missing.isEmpty()) {
+      from.get(shape, missing).forEach(this::onElement);
+      Optional<MapShape> now = from.find(shape.name());
+      if (now.isEmpty() || !now.get().identity().equals(shape.identity())) {
+        return false;
+      }
+      changed |= map.removeUnseen(missing);
+      missing = map.unseenKeys(LOOKUP_BATCH_SIZE, untilMs);
+    }
+    return true;
+  }
+
+  private void onElement(Element element) {
+    if (stopped.getAsBoolean()) {
+      throw new CancellationException(
+          "the scan of the nftables map was cancelled because this member stopped replicating its"
+              + " changes");
+    }
+    changed |= map.onElementSeen(element, clockSetbackMs);
+  }
+
+  boolean hasReportedChanges() {
+    return changed;
+  }
+}

@@ -1,0 +1,404 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.Reporter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Tracks the elements of one nftables map between scans, and reports their changes to the cluster.
+ * Thread-safe.
+ *
+ * <p>The kernel reports remaining lifetimes, so any delay in a measurement makes the computed
+ * expiry too early. For an idle element, the latest measured expiry is therefore the most accurate.
+ * While packets extend an expiry, the expiry is reported at intervals, and exactly once it stops
+ * moving.
+ *
+ * <p>Times are this host's clock plus all its backward steps; see
+ * docs/internals/design/replicated-state.md.
+ */
+final class NftMapTracker {
+  /**
+   * An element that is absent from the first scan and from this many further scans must have been
+   * added later.
+   */
+  static final int STALE_CHECK_SCANS = 10;
+
+  /**
+   * Smaller changes of an expiry time are ignored, because the kernel counts in ticks of up to 10
+   * ms.
+   */
+  static final long KERNEL_ROUNDING_MS = 12;
+
+  /** The possible error of an expiry time that was measured on a busy host or replicated. */
+  static final long EXPIRY_TOLERANCE_MS = 100;
+
+  /** Element flag: the kernel has returned the element during the current scan or expiry check. */
+  private static final int SEEN = 1;
+
+  /**
+   * Element flag: the last measured expiry was earlier than the known expiry. Two such measurements
+   * in a row count as a real change.
+   */
+  private static final int EXPIRY_DECREASED = 2;
+
+  /**
+   * Element flag: the replicated state is newer, so the element is not reported until a packet
+   * refreshes it. The element's reported-expiry field then holds the time at which this flag was
+   * set.
+   */
+  private static final int OUTDATED = 4;
+
+  private final MapShape shape;
+  private final Reporter reporter;
+  private final HostClock clock;
+  private final int refreshPercent;
+  private final NftElementCache known;
+
+  /** True until the first complete scan of the map has ended. */
+  private boolean beforeFirstScan = true;
+
+  /**
+   * When the first scan ended, by the clock of {@link #recordTimeMs}. Valid only once {@link
+   * #beforeFirstScan} is false.
+   */
+  private long firstScanEndMs;
+
+  /**
+   * The number of further scans in which a new element may be an old one that the first listing
+   * omitted.
+   */
+  private int staleCheckScansLeft;
+
+  /**
+   * Whether the current scan compares elements with the replicated state instead of with the
+   * previous scan.
+   */
+  private boolean compareWithCluster = true;
+
+  private int permanentElements;
+
+  /** The best known lifetime of an element after its last packet. */
+  private long lifetimeMs;
+
+  private long nextExpiryCheckNanos;
+
+  NftMapTracker(MapShape shape, Reporter reporter, HostClock clock, int refreshPercent) {
+    this.shape = shape;
+    this.reporter = reporter;
+    this.clock = clock;
+    this.refreshPercent = refreshPercent;
+    this.known = new NftElementCache(shape.key().bytes(), shape.data().bytes());
+    this.lifetimeMs = shape.timeoutMs();
+  }
+
+  MapShape shape() {
+    return shape;
+  }
+
+  /** Starts a scan of the whole map. */
+  synchronized void beginScan() {
+    permanentElements = 0;
+    beginExpiryCheck();
+  }
+
+  /** Starts a check that looks up only some known elements by key. */
+  synchronized void beginExpiryCheck() {
+    for (int i = 0; i < known.size(); i++) {
+      known.clearFlag(i, SEEN);
+    }
+  }
+
+  /**
+   * Ends a full scan. The caller must already have looked up all elements that the listing omitted.
+   */
+  synchronized void endScan() {
+    if (beforeFirstScan) {
+      firstScanEndMs = recordTimeMs();
+      staleCheckScansLeft = STALE_CHECK_SCANS;
+    } else if (staleCheckScansLeft > 0) {
+      staleCheckScansLeft--;
+    }
+    beforeFirstScan = false;
+    compareWithCluster = false;
+  }
+
+  /**
+   * Makes the next scan compare all elements with the replicated state. Called after changes were
+   * dropped.
+   */
+  synchronized void requestResync() {
+    compareWithCluster = true;
+  }
+
+  /**
+   * Schedules the next lookup of expiring elements for a quarter of the element lifetime from now,
+   * or later if lookups would use more than 10 % of a CPU. Called after each scan or lookup pass.
+   */
+  synchronized void scheduleExpiryCheck(long now, long costNanos) {
+    nextExpiryCheckNanos =
+        now + Math.max(TimeUnit.MILLISECONDS.toNanos(lifetimeMs / 4), 10 * costNanos);
+  }
+
+  /**
+   * Returns whether the map was last checked so long ago that the records of active clients may
+   * expire.
+   */
+  synchronized boolean isExpiryCheckDue(long now) {
+    return !beforeFirstScan && now - nextExpiryCheckNanos >= 0;
+  }
+
+  synchronized boolean hasCompletedScan() {
+    return !beforeFirstScan;
+  }
+
+  /**
+   * Processes an element that the kernel returned.
+   *
+   * @param clockSetbackMs the total of the clock's backward steps
+   * @return whether a change was reported to the cluster
+   */
+  synchronized boolean onElementSeen(Element element, long clockSetbackMs) {
+    if (element.endMs() == 0) {
+      permanentElements++; // An element without an expiry is configuration. It is not marked as
+                           // seen, so
+      // any record of
+      // it is deleted after the scan.
+      return false;
+    }
+    long endMs = element.endMs() + clockSetbackMs;
+    int index = known.find(element.key());
+    boolean isNew = index < 0;
+    if (isNew) {
+      index = known.add(element.key(), element.data());
+      known.setExpiryMs(index, endMs);
+    }
+    boolean shouldReport;
+    if (isNew && staleCheckScansLeft > 0 && wasStaleAtFirstScan(element, endMs)) {
+      shouldReport = markOutdated(index);
+    } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
+      shouldReport = differsFromCluster(index, element, endMs);
+    } else {
+      shouldReport = isNew || hasChangeToReport(index, element, endMs);
+    }
+    known.setFlag(index, SEEN);
+    if (shouldReport) {
+      known.clearFlag(index, OUTDATED);
+      known.setReportedExpiryMs(index, known.expiryMs(index));
+      NftEntry entry = toEntry(element, known.expiryMs(index));
+      lifetimeMs = shape.timeoutMs() > 0 ? lifetimeMs : entry.lifeMs();
+      return reporter.put(entry.toRecord());
+    }
+    return false;
+  }
+
+  /**
+   * Updates the cached element, and returns whether its data or expiry changed enough to be
+   * replicated.
+   */
+  private boolean hasChangeToReport(int index, Element element, long endMs) {
+    if (!known.hasData(index, element.data())) {
+      known.setData(index, element.data());
+      known.setExpiryMs(index, endMs);
+      return true;
+    }
+    long later = endMs - known.expiryMs(index);
+    boolean earlier = later < -EXPIRY_TOLERANCE_MS;
+    boolean moved = later > KERNEL_ROUNDING_MS || earlier && known.hasFlag(index, EXPIRY_DECREASED);
+    known.setFlag(index, EXPIRY_DECREASED, earlier && !moved);
+    if (moved || later > 0) {
+      known.setExpiryMs(index, endMs);
+    }
+    if (known.hasFlag(index, OUTDATED)) {
+      return toEntry(element, endMs).usedMs() > known.reportedExpiryMs(index);
+    }
+    long unreportedMs = Math.abs(known.expiryMs(index) - known.reportedExpiryMs(index));
+    return unreportedMs > EXPIRY_TOLERANCE_MS
+        && (!moved && !earlier || unreportedMs > refreshThresholdMs(toEntry(element, endMs)));
+  }
+
+  /**
+   * Returns whether the local element should replace the replicated record. In the first scan the
+   * newer of the two wins. In later scans the kernel wins.
+   */
+  private boolean differsFromCluster(int index, Element element, long endMs) {
+    known.setData(index, element.data());
+    known.setExpiryMs(index, endMs);
+    known.clearFlag(index, EXPIRY_DECREASED);
+    NftEntry local = toEntry(element, endMs);
+    OpaqueRecord record = local.toRecord();
+    SessionRecord replicated = reporter.table().get(record.key());
+    if (replicated == null) {
+      return !beforeFirstScan
+          || !(isLeftOver(record) || predatesWatermark(record))
+          || markOutdated(index);
+    }
+    long replicatedEndMs = expiryMsOf(replicated, local);
+    long later = endMs - replicatedEndMs;
+    if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
+      return markOutdated(index);
+    }
+    known.setReportedExpiryMs(index, replicatedEndMs);
+    return !record.sameTarget(replicated)
+        || later < -EXPIRY_TOLERANCE_MS
+        || later > refreshThresholdMs(local);
+  }
+
+  /**
+   * Returns whether the cluster had deleted this element, or held a newer record of it, before the
+   * first scan. The first listing can omit such elements (see {@link NftMaps#list}), and they must
+   * not be replicated as new when they appear later. An element that an operator adds with an old
+   * expiry looks the same, so the check ends after {@link #STALE_CHECK_SCANS} scans.
+   */
+  private boolean wasStaleAtFirstScan(Element element, long endMs) {
+    NftEntry local = toEntry(element, endMs);
+    if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
+      return false;
+    }
+    OpaqueRecord record = local.toRecord();
+    // The element was deleted after the first scan and added again, as when an operator restores a
+    // saved map. That change must be replicated.
+    if (reporter.isDeleting(record.key())
+        || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
+      return false;
+    }
+    SessionRecord replicated = reporter.table().get(record.key());
+    return replicated == null
+        ? isLeftOver(record) || predatesWatermark(record)
+        : endMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
+  }
+
+  /**
+   * Returns when a replicated record expires. A record in an unknown newer format is assumed to
+   * have the local element's lifetime.
+   */
+  private static long expiryMsOf(SessionRecord replicated, NftEntry local) {
+    return NftEntry.of(replicated)
+        .map(NftEntry::endMs)
+        .orElse(replicated.usedMs() + local.lifeMs());
+  }
+
+  private boolean markOutdated(int index) {
+    known.setFlag(index, OUTDATED);
+    known.setReportedExpiryMs(index, recordTimeMs());
+    return false;
+  }
+
+  /**
+   * Returns whether the local element was last used before the cluster deleted its record, for
+   * example under another leader.
+   */
+  private boolean isLeftOver(OpaqueRecord local) {
+    OptionalLong dropped = reporter.table().droppedAtMs(local.key());
+    return dropped.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < dropped.getAsLong();
+  }
+
+  /**
+   * Returns whether the element was last used before the latest clear or purge of its map, which
+   * may have happened while this daemon was down.
+   */
+  private boolean predatesWatermark(OpaqueRecord local) {
+    OptionalLong watermark = reporter.table().dropWatermarkMs(local.key().scope());
+    return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
+  }
+
+  /**
+   * Returns how far an active client's expiry must advance before the element is replicated again.
+   */
+  private long refreshThresholdMs(NftEntry local) {
+    return Math.max(EXPIRY_TOLERANCE_MS, local.lifeMs() * refreshPercent / 100);
+  }
+
+  private NftEntry toEntry(Element element, long endMs) {
+    return NftEntry.of(
+        shape,
+        new Element(element.key(), element.data(), element.timeoutMs(), endMs),
+        recordTimeMs());
+  }
+
+  synchronized long lifetimeMs() {
+    return lifetimeMs;
+  }
+
+  /** Returns the current time for record timestamps: the wall clock plus all its backward steps. */
+  long recordTimeMs() {
+    return clock.millis() + clock.behindMillis();
+  }
+
+  /**
+   * Returns keys of cached elements that the kernel has not returned in the current scan or expiry
+   * check.
+   *
+   * @param untilMs only elements that are known to expire by this time are included
+   */
+  synchronized List<Bytes> unseenKeys(int limit, long untilMs) {
+    List<Bytes> keys = new ArrayList<>();
+    for (int i = 0; i < known.size() && keys.size() < limit; i++) {
+      if (!known.hasFlag(i, SEEN) && known.expiryMs(i) <= untilMs) {
+        keys.add(known.key(i));
+      }
+    }
+    return keys;
+  }
+
+  /**
+   * Removes those of the given elements that a lookup by key did not find either, or that no longer
+   * have an expiry, and reports their deletion.
+   *
+   * @return whether any deletion was reported
+   */
+  synchronized boolean removeUnseen(List<Bytes> keys) {
+    boolean reported = false;
+    for (Bytes key : keys) {
+      int index = known.find(key);
+      if (index >= 0 && !known.hasFlag(index, SEEN)) {
+        // Do not delete the record of an outdated element, because the newer replicated version was
+        // never in this kernel.
+        reported |= !known.hasFlag(index, OUTDATED) && reporter.delete(toRecordKey(key));
+        known.remove(index);
+      }
+    }
+    return reported;
+  }
+
+  /** Deletes an expired record from the cluster, unless the local map still has its element. */
+  synchronized void deleteExpiredIfAbsent(OpaqueKey key) {
+    boolean isHere =
+        NftEntry.keyType(key).equals(Optional.of(shape.key()))
+            && known.find(shape.key().swapMarks(NftEntry.registers(key))) >= 0;
+    if (!isHere) {
+      boolean unused = reporter.delete(key);
+    }
+  }
+
+  /**
+   * Returns whether the element was present and current at the last check, or its deletion is still
+   * being replicated.
+   */
+  synchronized boolean has(Bytes key) {
+    int index = known.find(key);
+    return index >= 0 && !known.hasFlag(index, OUTDATED) || reporter.isDeleting(toRecordKey(key));
+  }
+
+  /** Returns whether the element is not cached, or its cached expiry has passed. */
+  synchronized boolean isUnknownOrExpired(Bytes key) {
+    int index = known.find(key);
+    return index < 0 || known.expiryMs(index) <= recordTimeMs();
+  }
+
+  /** Returns the number of elements at the last scan, including permanent elements. */
+  synchronized int size() {
+    return known.size() + permanentElements;
+  }
+
+  private OpaqueKey toRecordKey(Bytes key) {
+    return NftEntry.key(shape.name(), shape.key(), shape.key().swapMarks(key));
+  }
+}

@@ -1,0 +1,143 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.polled.ProcessorTime;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replicates a new client as soon as conntrack reports its first connection, by looking up the
+ * client's possible map keys. The lookups use a separate socket, so they never wait for a listing.
+ * Known clients, and clients that arrive while the CPU budget is exhausted, are left to the next
+ * scan.
+ */
+final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable {
+  /** Lookups may use one tenth of a CPU on average. */
+  static final int CPU_SHARE_DIVISOR = 10;
+
+  /** The CPU time that lookups may use in a burst after an idle period. */
+  private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private static final Logger log = LoggerFactory.getLogger(NftNewClientDetector.class);
+
+  private final NftMapRegistry registry;
+  private final MapsOpener opener;
+  private final HostClock clock;
+  private final Runnable requestScan;
+  private final AtomicLong flows;
+  private @Nullable NftMaps maps;
+  private boolean closed;
+  private long cpuCreditNanos = BURST_NANOS;
+  private long usedNanos;
+  private long lastNanos = System.nanoTime();
+
+  /**
+   * @param requestScan called when all maps should be scanned soon
+   * @param flows the counter of reported connections
+   */
+  NftNewClientDetector(
+      NftMapRegistry registry,
+      MapsOpener opener,
+      HostClock clock,
+      Runnable requestScan,
+      AtomicLong flows) {
+    this.registry = registry;
+    this.opener = opener;
+    this.clock = clock;
+    this.requestScan = requestScan;
+    this.flows = flows;
+  }
+
+  @Override
+  public void newFlow(Flow flow) {
+    flows.incrementAndGet();
+    for (NftMapTracker map : registry.all()) {
+      List<Bytes> unknown =
+          FlowKeys.candidateKeys(map.shape().key(), flow).stream()
+              .filter(map::isUnknownOrExpired)
+              .toList();
+      if (!unknown.isEmpty()) {
+        lookUpElements(map, unknown);
+      }
+    }
+    throttle();
+  }
+
+  private synchronized void lookUpElements(NftMapTracker map, List<Bytes> keys) {
+    if (closed) {
+      return;
+    }
+    try {
+      NftMaps from = maps;
+      if (from == null) {
+        from = opener.open();
+        maps = from;
+      }
+      long behindMs = clock.behindMillis();
+      for (Element element : from.get(map.shape(), keys)) {
+        boolean unused = map.onElementSeen(element, behindMs);
+      }
+    } catch (IOException e) {
+      log.debug(
+          "Cannot look up a new client's element; the next scan of the map will find it: {}",
+          e.toString());
+      closeMaps();
+      requestScan.run();
+    }
+  }
+
+  /**
+   * Sleeps if the CPU budget is exhausted. Events queue in the socket meanwhile, and the kernel
+   * drops any overflow.
+   */
+  private void throttle() {
+    long now = System.nanoTime();
+    long used = ProcessorTime.nanos();
+    cpuCreditNanos =
+        Math.min(BURST_NANOS, cpuCreditNanos + (now - lastNanos) / CPU_SHARE_DIVISOR)
+            - (used - usedNanos);
+    lastNanos = now;
+    usedNanos = used;
+    if (cpuCreditNanos < 0) {
+      LockSupport.parkNanos(-cpuCreditNanos * CPU_SHARE_DIVISOR);
+    }
+  }
+
+  @Override
+  public void rulesChanged() {
+    requestScan.run();
+  }
+
+  @Override
+  public void eventsLost() {
+    requestScan.run();
+  }
+
+  @Override
+  public void unavailable(String why) {
+    log.info("New clients are detected only by the periodic scan of the nftables maps: {}", why);
+  }
+
+  private void closeMaps() {
+    NftMaps now = maps;
+    maps = null;
+    if (now != null) {
+      now.close();
+    }
+  }
+
+  /** Stops further lookups and closes the lookup socket. */
+  @Override
+  public synchronized void close() {
+    closed = true;
+    closeMaps();
+  }
+}

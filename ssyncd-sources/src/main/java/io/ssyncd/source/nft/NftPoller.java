@@ -1,0 +1,330 @@
+package io.ssyncd.source.nft;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.Intake;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.polled.PollSchedule;
+import io.ssyncd.source.polled.ProcessorTime;
+import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.source.polled.WriteBack;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The thread that scans the nftables maps when they are due. One instance runs from a start of the
+ * source until its stop.
+ */
+final class NftPoller implements Runnable {
+  private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /**
+   * The share of one CPU for scanning all maps. A single map may use half, so a map of 100,000
+   * elements is scanned every 10 s. New clients are detected through conntrack and do not wait for
+   * a scan.
+   */
+  private static final double MAX_CPU_SHARE = 0.04;
+
+  private static final String UNAVAILABLE = WarningCatalogue.NFT_UNAVAILABLE.code();
+
+  private static final Logger log = LoggerFactory.getLogger(NftPoller.class);
+
+  private final NftConfig config;
+  private final MapsOpener opener;
+  private final SourceHealth health;
+  private final WriteBack writeBack;
+  private final HostClock clock;
+  private final Reporter reporter;
+  private final NftMapRegistry registry;
+  private final NftExpirySweep expirySweep;
+  private final NftNewClientDetector newClients;
+  private final PollSchedule schedule;
+  private final Semaphore wake = new Semaphore(0);
+  private @Nullable NftMaps maps;
+  private boolean begun;
+  private boolean failed;
+  private boolean writeBackWanted;
+  private volatile PollSchedule.Pace pace = PollSchedule.Pace.NONE;
+  private volatile boolean resyncWanted;
+  private volatile boolean scanRequested;
+  private volatile boolean stopped;
+
+  NftPoller(
+      NftConfig config,
+      MapsOpener opener,
+      Predicate<MapShape> wasRecreated,
+      Intake intake,
+      SourceHealth health,
+      WriteBack writeBack,
+      HostClock clock,
+      AtomicLong newFlows) {
+    this.config = config;
+    this.opener = opener;
+    this.health = health;
+    this.writeBack = writeBack;
+    this.clock = clock;
+    this.reporter = new Reporter(intake, health);
+    this.registry = new NftMapRegistry(config, wasRecreated, health, reporter, clock);
+    this.expirySweep = new NftExpirySweep(registry, reporter, clock);
+    this.newClients =
+        new NftNewClientDetector(registry, opener, clock, this::requestScan, newFlows);
+    this.schedule = new PollSchedule(config.interval(), MAX_CPU_SHARE);
+  }
+
+  /**
+   * Stops the poller. No change is reported after this method returns, and the thread exits soon
+   * afterwards.
+   */
+  void stop() {
+    stopped = true;
+    reporter.silence();
+    wake.release();
+  }
+
+  /** Requests a comparison of all elements with the replicated state. */
+  void resync() {
+    resyncWanted = true;
+    wake.release();
+  }
+
+  /**
+   * Requests an early scan, because elements or rules may have changed. May be called from any
+   * thread.
+   */
+  void requestScan() {
+    if (!scanRequested) {
+      scanRequested = true;
+      wake.release();
+    }
+  }
+
+  /**
+   * Returns the CPU cost and scan interval of the map that is most expensive to scan. May be called
+   * from any thread.
+   */
+  PollSchedule.Pace slowestScanTiming() {
+    return pace;
+  }
+
+  /** See {@link NftSource#has}. */
+  boolean has(MapShape map, Bytes key) {
+    return !stopped && !reporter.isStandby() && registry.has(map, key);
+  }
+
+  @Override
+  public void run() {
+    String activity =
+        reporter.isStandby() ? "while this member is a standby" : "for changes to replicate";
+    log.info("Started scanning the nftables maps {} {}.", config.maps(), activity);
+    health.clear(WarningCatalogue.TABLE_EMPTIED.code());
+    health.clear("deletions");
+    NetfilterEvents events = config.conntrack() ? new NetfilterEvents(newClients) : null;
+    try {
+      while (!stopped) {
+        if (wake.tryAcquire(nanosUntilNextPoll(System.nanoTime()), TimeUnit.NANOSECONDS)) {
+          wake.drainPermits();
+        }
+        pollAndHandleErrors();
+      }
+    } catch (InterruptedException e) {
+      log.warn("The thread that scans the nftables maps was interrupted and exits.");
+      Thread.currentThread().interrupt();
+    } finally {
+      if (events != null) {
+        events.close();
+      }
+      newClients.close();
+      closeMaps();
+    }
+    log.info("Stopped scanning the nftables maps {} {}.", config.maps(), activity);
+  }
+
+  private long nanosUntilNextPoll(long now) {
+    if (failed || reporter.isDropped()) {
+      return Math.min(LONGEST_PAUSE_NANOS, config.interval().toNanos());
+    }
+    if (!begun) {
+      return 0;
+    }
+    long most = Math.min(LONGEST_PAUSE_NANOS, registry.nanosUntilDiscovery(now));
+    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(registry.names(), now, most));
+  }
+
+  /**
+   * Polls once and catches all failures, so that neither a bug nor an unresponsive kernel ends the
+   * thread.
+   */
+  private void pollAndHandleErrors() {
+    try {
+      if (resyncWanted) {
+        resyncWanted = false;
+        registry.all().forEach(NftMapTracker::requestResync);
+        reporter.resume();
+      }
+      if (!reporter.isDropped()) {
+        poll();
+      }
+      failed = false;
+      health.connected(true);
+      health.clear(UNAVAILABLE, "");
+    } catch (CancellationException e) {
+      log.debug("A scan of the nftables maps stopped early: {}", e.getMessage());
+    } catch (IOException e) {
+      onPollFailure(String.valueOf(e.getMessage()), null);
+    } catch (RuntimeException e) {
+      onPollFailure(e.toString(), e);
+    }
+  }
+
+  private void onPollFailure(String why, @Nullable RuntimeException bug) {
+    failed = true;
+    health.connected(false);
+    closeMaps();
+    String text = "Cannot read the nftables maps, so their changes are not replicated: " + why;
+    if (health.warn(UNAVAILABLE, "", text)) {
+      log.warn(text, bug);
+    }
+  }
+
+  private void poll() throws IOException {
+    begun = true;
+    if (scanRequested) {
+      scanRequested = false;
+      registry.markStale();
+      schedule.hint(System.nanoTime());
+    }
+    if (registry.discoverIfDue(openMapsIfNeeded(), System.nanoTime())) {
+      schedule.retain(registry.names());
+      for (String code :
+          List.of(
+              WarningCatalogue.TABLE_SLOW.code(),
+              WarningCatalogue.TABLE_UNREADABLE.code(),
+              WarningCatalogue.NFT_MAP_FULL.code())) {
+        health.retain(code, registry.names());
+      }
+    }
+    for (NftMapTracker map : registry.all()) {
+      long now = System.nanoTime();
+      boolean due = schedule.due(map.shape().name(), now) - now <= 0;
+      if ((due || map.isExpiryCheckDue(now)) && !reporter.isDropped()) {
+        scanMap(map, due);
+      }
+    }
+    pace = schedule.pace();
+    if (!reporter.isStandby()) {
+      expirySweep.sweepIfDue(System.nanoTime());
+    }
+    reporter.confirm();
+    writeBackWanted |= registry.getAndClearRecreated();
+    if (writeBackWanted && writeBack.request(System.nanoTime())) {
+      writeBackWanted = false;
+      reporter.replaced();
+    }
+  }
+
+  /**
+   * Scans one map.
+   *
+   * @param fullScan true to list the whole map, false to look up only the elements that expire soon
+   */
+  private void scanMap(NftMapTracker map, boolean fullScan) throws IOException {
+    String name = map.shape().name();
+    try {
+      NftMaps from = openMapsIfNeeded();
+      long begin = costClockNanos(from);
+      NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
+      boolean same = fullScan ? scan.scanAll(from) : scan.checkExpiring(from);
+      long cost = costClockNanos(from) - begin;
+      long now = System.nanoTime();
+      map.scheduleExpiryCheck(now, cost);
+      health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
+      if (!same) {
+        registry.markStale();
+        schedule.busy(name, now);
+      } else if (fullScan) {
+        health.look();
+        schedule.read(name, now, cost, scan.hasReportedChanges());
+        health.pause(name, schedule.pauseNanos(name));
+        updateMapFullWarning(map);
+      }
+    } catch (NoSuchFileException e) {
+      registry.markStale();
+      schedule.skip(name, System.nanoTime());
+    } catch (IOException e) {
+      closeMaps(); // The socket was closed because unread responses may remain in it after an
+                   // error.
+      schedule.skip(name, System.nanoTime());
+      if (health.warn(
+          WarningCatalogue.TABLE_UNREADABLE.code(),
+          name,
+          "Cannot read the nftables map " + name + ", so its changes are not replicated: " + e)) {
+        log.warn(
+            "Cannot read the nftables map {}, so its changes are not replicated: {}",
+            name,
+            e.toString());
+      }
+    }
+  }
+
+  /**
+   * Returns the clock for measuring a scan's cost: the thread's CPU time, or elapsed time if the
+   * nft program does the work, because its CPU time is unavailable.
+   */
+  private static long costClockNanos(NftMaps from) {
+    return from instanceof NftProgramMaps ? System.nanoTime() : ProcessorTime.nanos();
+  }
+
+  private void updateMapFullWarning(NftMapTracker map) {
+    MapShape shape = map.shape();
+    if (shape.size() > 0 && map.size() * 10L >= shape.size() * 9L) {
+      String text =
+          "The nftables map "
+              + shape.name()
+              + " is at least 90 % full (size "
+              + shape.size()
+              + "). A full map cannot store new clients. Declare the map with a larger size.";
+      if (health.warn(WarningCatalogue.NFT_MAP_FULL.code(), shape.name(), text)) {
+        log.warn(text);
+      }
+    } else {
+      health.clear(WarningCatalogue.NFT_MAP_FULL.code(), shape.name());
+    }
+  }
+
+  private NftMaps openMapsIfNeeded() throws IOException {
+    NftMaps now = maps;
+    if (now == null) {
+      now = opener.open();
+      maps = now;
+      if (now instanceof NftProgramMaps) {
+        String why = HostMaps.withoutNetlink().orElse("");
+        String text =
+            "Netlink is unavailable, so ssyncd reads the nftables maps with the nft program, which"
+                + " uses about ten times as much CPU: "
+                + why;
+        if (health.warn(UNAVAILABLE, "netlink", text)) {
+          log.warn(text);
+        }
+      }
+    }
+    return now;
+  }
+
+  private void closeMaps() {
+    NftMaps now = maps;
+    maps = null;
+    if (now != null) {
+      now.close();
+    }
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.source.nft;
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the chains and rules in the output of {@code nft -t list table}, line by line. */
+final class NftRuleTextParser {
+  private static final Pattern CHAIN = Pattern.compile("\tchain (\\S+) \\{");
+  private static final Pattern HOOK = Pattern.compile("type (\\S+) hook (\\S+) .*");
+  private static final Pattern MAP = Pattern.compile("@([^\\s,]+)");
+  private static final Pattern TARGET = Pattern.compile("\\b(?:jump|goto) ([^\\s,]+)");
+  private static final Pattern DNAT = Pattern.compile("(?<!status )\\bdnat (ip6? )?");
+  private static final Pattern SNAT =
+      Pattern.compile("(?<![\\w@-]|status |jump |goto )(snat|masquerade)(\\s|$)");
+  private static final Pattern QUOTED = Pattern.compile("\"[^\"]*\"");
+
+  private final String family;
+  private final ChainGraph graph = new ChainGraph();
+  private ChainGraph.@Nullable Chain chain;
+
+  /** Creates a parser for a table of the given family, such as {@code inet}. */
+  NftRuleTextParser(String family) {
+    this.family = family;
+  }
+
+  void parseLine(String line) {
+    Matcher start = CHAIN.matcher(line);
+    if (start.matches()) {
+      chain = graph.chain(start.group(1));
+    } else if (line.equals("\t}")) {
+      chain = null;
+    } else if (chain != null) {
+      parseStatement(QUOTED.matcher(line).replaceAll("").strip(), chain);
+    } else if (line.startsWith("\tflags ") && line.contains("dormant")) {
+      graph.setDormant();
+    }
+  }
+
+  private void parseStatement(String text, ChainGraph.Chain in) {
+    Matcher hook = HOOK.matcher(text);
+    if (hook.matches()) {
+      in.hooked = true;
+      in.natAtPrerouting = hook.group(1).equals("nat") && hook.group(2).equals("prerouting");
+      return;
+    }
+    in.hasRules |= !text.isEmpty() && !text.equals("comment");
+    MAP.matcher(text).results().forEach(found -> in.maps.add(found.group(1)));
+    TARGET.matcher(text).results().forEach(found -> in.targets.add(found.group(1)));
+    in.unknownTargets |=
+        text.contains(
+            "vmap @"); // The targets of a named verdict map are unknown, because {@code nft -t}
+    // omits its elements.
+    in.snat |= SNAT.matcher(text).find();
+    Matcher dnat = DNAT.matcher(text);
+    if (dnat.find()) {
+      String of = dnat.group(1) == null ? family : dnat.group(1).strip();
+      in.unknownBackends = true;
+      in.dnat4 |= !of.equals("ip6");
+      in.dnat6 |= !of.equals("ip");
+    }
+  }
+
+  TableRules rules() {
+    return graph.rules();
+  }
+}

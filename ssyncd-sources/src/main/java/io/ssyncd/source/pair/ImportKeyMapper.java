@@ -1,0 +1,50 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.Intake;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Converts the pound.cfg positions in the legacy master's sessions to labels (stable IDs), using
+ * this host's pound.cfg. A session keeps its positions if it was stored before all members
+ * supported labels, or if the local file has no matching service.
+ */
+final class ImportKeyMapper {
+  private final Intake intake;
+  private final HostRecords localRecords;
+
+  ImportKeyMapper(Intake intake, HostRecords localRecords) {
+    this.intake = intake;
+    this.localRecords = localRecords;
+  }
+
+  /**
+   * Returns the key under which the cluster stores, or would store, a record from the legacy
+   * master.
+   */
+  SessionKey toReplicatedKey(SessionKey fromMaster) {
+    if (!intake.readsLabels()) {
+      return fromMaster;
+    }
+    SessionKey labelled = localRecords.kept(fromMaster).orElse(fromMaster);
+    boolean storedByPosition =
+        intake.table().get(labelled) == null && intake.table().get(fromMaster) != null;
+    return storedByPosition ? fromMaster : labelled;
+  }
+
+  /** Returns a session from the legacy master in the form in which the cluster stores it. */
+  HttpSession toReplicatedSession(HttpSession fromMaster) {
+    return !toReplicatedKey(fromMaster.key()).equals(fromMaster.key())
+            && localRecords.kept(fromMaster).orElse(fromMaster) instanceof HttpSession labelled
+        ? labelled
+        : fromMaster;
+  }
+
+  /** Returns the replicated record for a key from the legacy master, or null if there is none. */
+  @Nullable SessionRecord findReplicated(SessionKey fromMaster) {
+    return intake.table().get(toReplicatedKey(fromMaster));
+  }
+}

@@ -1,0 +1,73 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Tracks the keys of imported records, so that a record that is sent again after a reconnect counts
+ * once. Beyond the capacity, records are still imported but not tracked. Not thread-safe.
+ */
+final class ImportedKeySet {
+  private final int capacity;
+
+  /** The number of the connection on which the legacy master last sent each key. */
+  private final Map<SessionKey, Integer> lastConnectionByKey = new HashMap<>();
+
+  private final Map<ImportRecordGroup, Integer> countByGroup = new HashMap<>();
+  private final SortedMap<Scope, Integer> countByScope = new TreeMap<>();
+  private long overflows;
+
+  ImportedKeySet(int capacity) {
+    this.capacity = capacity;
+  }
+
+  /** Tracks a key, and returns true if the key was new and there was capacity for it. */
+  boolean add(SessionKey key, int connection) {
+    if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {
+      overflows++;
+      return false;
+    }
+    if (lastConnectionByKey.put(key, connection) != null) {
+      return false;
+    }
+    countByGroup.merge(ImportRecordGroup.of(key), 1, Integer::sum);
+    countByScope.merge(key.scope(), 1, Integer::sum);
+    return true;
+  }
+
+  void remove(SessionKey key) {
+    if (lastConnectionByKey.remove(key) != null) {
+      countByGroup.computeIfPresent(
+          ImportRecordGroup.of(key), (part, count) -> count == 1 ? null : count - 1);
+      countByScope.computeIfPresent(key.scope(), (scope, count) -> count == 1 ? null : count - 1);
+    }
+  }
+
+  boolean contains(SessionKey key) {
+    return lastConnectionByKey.containsKey(key);
+  }
+
+  /** Returns the number of tracked keys in one Pound service or xt_recent table. */
+  int count(ImportRecordGroup part) {
+    return countByGroup.getOrDefault(part, 0);
+  }
+
+  /** Returns the number of tracked keys in each farm and table. */
+  SortedMap<Scope, Integer> counts() {
+    return new TreeMap<>(countByScope);
+  }
+
+  /** Returns how many keys were last sent on a connection before the given one. */
+  long countNotSeenSince(int connection) {
+    return lastConnectionByKey.values().stream().filter(last -> last < connection).count();
+  }
+
+  /** Returns how often a key was not tracked because the capacity was reached. */
+  long overflows() {
+    return overflows;
+  }
+}

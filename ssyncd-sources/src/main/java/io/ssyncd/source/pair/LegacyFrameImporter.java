@@ -1,0 +1,323 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.Intake;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns the legacy master's frames into mutations of the replicated state. The newer version of a
+ * record wins. Clear frames are ignored, because the master sends one whenever its connection to
+ * Pound opens or closes. Deletions are delayed (see {@link ImportPendingDeletions}), and are
+ * discarded if the cluster has a newer record.
+ *
+ * <p>Used by one thread, which blocks while the ingest queue is full.
+ */
+final class LegacyFrameImporter {
+  /** The maximum number of record keys that are tracked for the import statistics. */
+  static final int MAX_TRACKED = 1 << 19;
+
+  private static final int MAX_PENDING_DELETIONS = 1 << 17;
+  private static final long PAUSE_NANOS = 5_000_000;
+
+  private final Intake intake;
+  private final BooleanSupplier intakeClosed;
+  private final ImportOptions options;
+  private final HostClock clock;
+  private final LegacyJiffiesConverter jiffies;
+  private final ImportKeyMapper keyMapper;
+  private final PoundSessionImporter sessions;
+  private final RecentEntryImporter entries;
+  private final ImportPendingDeletions pendingDeletions =
+      new ImportPendingDeletions(MAX_PENDING_DELETIONS);
+  private final ImportedKeySet importedKeys = new ImportedKeySet(MAX_TRACKED);
+  private int connection;
+  private long clears;
+
+  /**
+   * @param intakeClosed returns true once the intake is permanently closed
+   */
+  LegacyFrameImporter(
+      Intake intake, BooleanSupplier intakeClosed, ImportOptions options, HostClock clock) {
+    this.intake = intake;
+    this.intakeClosed = intakeClosed;
+    this.options = options;
+    this.clock = clock;
+    this.jiffies = new LegacyJiffiesConverter(options.jiffiesPerSecond());
+    this.keyMapper = new ImportKeyMapper(intake, options.places());
+    this.sessions = new PoundSessionImporter(keyMapper, options, clock);
+    this.entries = new RecentEntryImporter(intake.table(), clock, jiffies);
+  }
+
+  void onConnected() {
+    connection++;
+    entries.onConnected(connection);
+  }
+
+  /** Returns the number of connections to the legacy master so far. */
+  int connections() {
+    return connection;
+  }
+
+  /**
+   * Discards the pending deletions, because they may be a symptom of the master's failure, and
+   * replicates deferred entries.
+   */
+  void onDisconnected() throws ImportOverException {
+    discardPendingDeletions();
+    flushRecentEntries();
+  }
+
+  void discardPendingDeletions() {
+    for (SessionKey key : pendingDeletions.dueKeys(Long.MAX_VALUE)) {
+      countersFor(key).kept++;
+    }
+    int unused = pendingDeletions.discardAll();
+  }
+
+  /**
+   * Processes one frame.
+   *
+   * @param live true for a live change, false for a frame of the initial dump
+   */
+  void onFrame(PairFrame frame, boolean live) throws ImportOverException {
+    if (frame instanceof PairFrame.Session session) {
+      sessions.counters.frames++;
+      importSession(session, live);
+    } else if (frame instanceof PairFrame.Entry entry) {
+      entries.counters.frames++;
+      importEntry(entry, live);
+    } else if (frame instanceof PairFrame.SessionGone gone) {
+      sessions.counters.frames++;
+      onDeletion(
+          gone.key(), sessions.hasExpired(gone.key()) ? Deletion.IMMEDIATE : Deletion.DELAYED);
+    } else if (frame instanceof PairFrame.EntryGone gone) {
+      entries.counters.frames++;
+      onDeletion(gone.key(), Deletion.DELAYED);
+    } else if (frame instanceof PairFrame.FarmCleared) {
+      clears++;
+    } else if (frame instanceof PairFrame.Refused refused) {
+      ImportCounters of =
+          refused.type() == LegacyFrameFormat.TYPE_RECENT ? entries.counters : sessions.counters;
+      of.frames++;
+      of.countRefusal(refused.reason());
+    } else {
+      sessions.counters.frames++;
+      sessions.counters.countRefusal("not-from-a-master");
+    }
+  }
+
+  private void importSession(PairFrame.Session frame, boolean live) throws ImportOverException {
+    HttpKey key = frame.session().key();
+    cancelDeletion(key);
+    HttpSession session = sessions.toSessionIfChanged(frame, live);
+    if (session == null) {
+      trackSkipped(key);
+      return;
+    }
+    offer(PoundSessionImporter.toPutMutation(session));
+    countImported(key);
+  }
+
+  private void importEntry(PairFrame.Entry frame, boolean live) throws ImportOverException {
+    cancelDeletion(frame.key());
+    String rejection = entries.rejectionReason(frame);
+    if (rejection != null) {
+      entries.counters.countRefusal(rejection);
+      return;
+    }
+    if (!live && entries.defer(frame)) {
+      return;
+    }
+    replicateIfChanged(frame.key(), entries.toEntryIfChanged(frame, live));
+  }
+
+  private void replicateIfChanged(RecentKey key, @Nullable RecentEntry entry)
+      throws ImportOverException {
+    if (entry != null) {
+      offer(new Mutation.Put(entry));
+      countImported(key);
+    } else {
+      trackSkipped(key);
+    }
+  }
+
+  private void cancelDeletion(SessionKey key) {
+    if (pendingDeletions.cancel(key)) {
+      countersFor(key).kept++;
+    }
+  }
+
+  private void countImported(SessionKey key) {
+    if (importedKeys.add(key, connection)) {
+      countersFor(key).added++;
+    } else {
+      countersFor(key).updated++;
+    }
+  }
+
+  /**
+   * Tracks a record whose frame needed no mutation, if the record was imported earlier or the
+   * cluster already has it.
+   */
+  private void trackSkipped(SessionKey key) {
+    if (importedKeys.contains(key) || keyMapper.findReplicated(key) != null) {
+      boolean unused = importedKeys.add(key, connection);
+    }
+  }
+
+  private void onDeletion(SessionKey key, Deletion deletion) throws ImportOverException {
+    boolean waits = key instanceof RecentKey recent && entries.has(recent);
+    if (keyMapper.findReplicated(key) == null && !importedKeys.contains(key) && !waits) {
+      countersFor(key).unchanged++;
+      return;
+    }
+    if (deletion == Deletion.IMMEDIATE) {
+      remove(key);
+    } else {
+      pendingDeletions.hold(
+          key, clock.steadyMillis() + options.deleteHold().toMillis(), masterLastUsedMs(key));
+    }
+  }
+
+  /**
+   * Returns the record's latest use that the legacy master can have known of when it deleted the
+   * record.
+   */
+  private long masterLastUsedMs(SessionKey key) {
+    OptionalLong masterTime =
+        key instanceof HttpKey http
+            ? sessions.masterLastAccessMs(http)
+            : entries.masterLastSeenMs((RecentKey) key);
+    SessionRecord replicated = keyMapper.findReplicated(key);
+    return masterTime.orElseGet(() -> replicated == null ? clock.millis() : usedMs(replicated));
+  }
+
+  /**
+   * Returns whether this cluster has seen the record in use more recently than the legacy master
+   * did.
+   */
+  private boolean wasUsedAfterMaster(SessionKey key) {
+    SessionRecord replicated = keyMapper.findReplicated(key);
+    return replicated != null && usedMs(replicated) > pendingDeletions.masterLastUsedMs(key);
+  }
+
+  private static long usedMs(SessionRecord record) {
+    // Imported xt_recent times are accurate only to a second, so subtract that tolerance.
+    return record instanceof HttpSession session
+        ? session.lastAccessMs()
+        : ((RecentEntry) record).lastSeenMs() - RecentEntryImporter.TOLERANCE_MS;
+  }
+
+  private void remove(SessionKey key) throws ImportOverException {
+    offer(new Mutation.Delete(keyMapper.toReplicatedKey(key)));
+    importedKeys.remove(key);
+    countersFor(key).removed++;
+    if (key instanceof RecentKey recent) {
+      entries.remove(recent);
+    } else {
+      sessions.remove((HttpKey) key);
+    }
+  }
+
+  /**
+   * Applies the pending deletions whose delay has elapsed. Must be called several times a second.
+   */
+  void applyDueDeletions() throws ImportOverException {
+    for (SessionKey key : pendingDeletions.dueKeys(clock.steadyMillis())) {
+      ImportRecordGroup part = ImportRecordGroup.of(key);
+      int waiting = pendingDeletions.countIn(part);
+      if (waiting == 0) {
+        continue;
+      }
+      if (waiting > 1 && importedKeys.count(part) <= waiting) {
+        countersFor(key).kept += pendingDeletions.discardGroup(part);
+      } else if (wasUsedAfterMaster(key)) {
+        pendingDeletions.markDone(key);
+        countersFor(key).kept++;
+      } else {
+        pendingDeletions.markDone(key);
+        remove(key);
+      }
+    }
+  }
+
+  void onDumpComplete() throws ImportOverException {
+    entries.onDumpComplete();
+    flushRecentEntries();
+  }
+
+  /**
+   * Replicates the deferred xt_recent entries, and the entries whose estimated times have been
+   * corrected.
+   */
+  void flushRecentEntries() throws ImportOverException {
+    for (RecentKey key : entries.deferredKeys()) {
+      replicateIfChanged(key, entries.toEntryIfChanged(key));
+    }
+    for (RecentEntry entry : entries.correctedEntries()) {
+      offer(new Mutation.Put(entry));
+    }
+  }
+
+  /**
+   * Submits a mutation, blocking while the ingest queue is full. The master's socket is not read
+   * meanwhile, so nothing is lost.
+   */
+  private void offer(Mutation mutation) throws ImportOverException {
+    while (!intake.offer(mutation)) {
+      if (intakeClosed.getAsBoolean() || Thread.currentThread().isInterrupted()) {
+        throw new ImportOverException();
+      }
+      LockSupport.parkNanos(PAUSE_NANOS);
+    }
+  }
+
+  private ImportCounters countersFor(SessionKey key) {
+    return key instanceof HttpKey ? sessions.counters : entries.counters;
+  }
+
+  long clears() {
+    return clears;
+  }
+
+  ImportedKeySet importedKeys() {
+    return importedKeys;
+  }
+
+  ImportReport.Time clockEstimates() {
+    return new ImportReport.Time(
+        jiffies.rate(), jiffies.measuredRate(), jiffies.hasLiveSample(), sessions.lagMs());
+  }
+
+  SortedMap<Kind, ImportReport.Counts> counts() {
+    SortedMap<Kind, ImportReport.Counts> counts = new TreeMap<>();
+    long heldEntries =
+        pendingDeletions.dueKeys(Long.MAX_VALUE).stream()
+            .filter(key -> key instanceof RecentKey)
+            .count();
+    counts.put(Kind.HTTP, sessions.counters.toCounts(pendingDeletions.size() - heldEntries));
+    counts.put(Kind.RECENT, entries.counters.toCounts(heldEntries));
+    return counts;
+  }
+
+  /** When a record that the legacy master has deleted is deleted from the cluster. */
+  private enum Deletion {
+    /** The record has reached the end of its lifetime. */
+    IMMEDIATE,
+    /** The deletion is held back for the configured time. */
+    DELAYED
+  }
+}

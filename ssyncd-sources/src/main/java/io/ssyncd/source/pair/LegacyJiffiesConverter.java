@@ -1,0 +1,194 @@
+package io.ssyncd.source.pair;
+
+import java.util.Arrays;
+import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Converts the legacy master's jiffies to wall-clock time. The protocol transmits neither the
+ * counter's current value nor its rate.
+ *
+ * <p>Every timestamp predates its arrival, so each one gives an upper bound for the time at which
+ * the counter was zero. The lowest bound is used. With live updates, the error is the master's
+ * reporting delay (0.6 to 1.5 s measured). Before the first live update, the error is the age of
+ * the newest entry. Ages are only ever underestimated, so no entry expires early.
+ *
+ * <p>A timestamp from the future would make all other entries look too old. Timestamps beyond any
+ * plausible uptime, or too far ahead of the live updates, are therefore rejected. If live updates
+ * contradict the dump, the live updates win.
+ *
+ * <p>Not thread-safe.
+ */
+final class LegacyJiffiesConverter {
+  /**
+   * The shortest period over which 250 Hz and 300 Hz can be distinguished despite delayed updates.
+   */
+  static final long MIN_MEASUREMENT_MS = 30_000;
+
+  /** A 64-bit kernel's jiffies counter reaches this value five minutes after boot. */
+  private static final long INITIAL_JIFFIES = 1L << 32;
+
+  /** An upper bound for any plausible uptime: 30 years. */
+  private static final long LONGEST_UPTIME_S = 30L * 365 * 86_400;
+
+  /** The tolerance for delayed updates, clock adjustments and scheduling delays. */
+  private static final long SLACK_MS = 60_000;
+
+  /**
+   * The highest tick rate of a Debian kernel. Plausibility checks use this rate in case the
+   * configured rate is wrong.
+   */
+  private static final int MAX_HZ = 1000;
+
+  private static final int[] RATES = {100, 250, 300, 1000};
+
+  private final int rate;
+  private OriginEstimate overallEstimate = new OriginEstimate();
+
+  /** The estimate from only the timestamps of the current connection. */
+  private OriginEstimate connectionEstimate = new OriginEstimate();
+
+  /** The estimate from only the live updates, excluding dumps. */
+  private OriginEstimate liveEstimate = new OriginEstimate();
+
+  /** Whether a live update has arrived on the current connection. */
+  private boolean liveUpdateOnConnection;
+
+  private long firstLiveMs = -1;
+  private long firstLive;
+  private long lastLiveMs;
+  private long lastLiveSteadyMs;
+  private long lastLive;
+
+  /**
+   * Tracks, for a set of timestamps, the newest one and the lowest upper bound for the time at
+   * which the jiffies counter was zero.
+   */
+  private static final class OriginEstimate {
+    long zeroMs = Long.MAX_VALUE;
+    long newest = Long.MIN_VALUE;
+
+    void include(long zero, long jiffies) {
+      zeroMs = Math.min(zeroMs, zero);
+      newest = Math.max(newest, jiffies);
+    }
+  }
+
+  /**
+   * @param rate the master's jiffies per second, which the protocol does not transmit
+   */
+  LegacyJiffiesConverter(int rate) {
+    this.rate = rate;
+  }
+
+  /** Returns the assumed number of jiffies per second. */
+  int rate() {
+    return rate;
+  }
+
+  /**
+   * Returns a short reason code if a timestamp is implausible, or null otherwise.
+   *
+   * @param steadyMs the monotonic clock; both clocks are used because either may have paused or
+   *     been set
+   */
+  @Nullable String rejectionReason(long jiffies, long nowMs, long steadyMs) {
+    if (jiffies > INITIAL_JIFFIES + LONGEST_UPTIME_S * rate) {
+      return "stamp-beyond-uptime";
+    }
+    if (!liveUpdateOnConnection) {
+      return null;
+    }
+    long passedMs = Math.max(0, Math.max(nowMs - lastLiveMs, steadyMs - lastLiveSteadyMs));
+    long maxAdvance = (passedMs + SLACK_MS) * Math.max(rate, MAX_HZ) / 1000;
+    return jiffies - lastLive > maxAdvance ? "stamp-ahead" : null;
+  }
+
+  /**
+   * Refines the estimate with a timestamp that {@link #rejectionReason} has accepted.
+   *
+   * @param isLiveUpdate true for a live update, false for an entry of a dump
+   */
+  void addSample(long jiffies, long nowMs, long steadyMs, boolean isLiveUpdate) {
+    long zero = nowMs - jiffiesToMillis(jiffies);
+    overallEstimate.include(zero, jiffies);
+    connectionEstimate.include(zero, jiffies);
+    if (isLiveUpdate) {
+      recordLiveUpdate(jiffies, nowMs, steadyMs);
+      liveEstimate.include(zero, jiffies);
+    }
+  }
+
+  private void recordLiveUpdate(long jiffies, long nowMs, long steadyMs) {
+    liveUpdateOnConnection = true;
+    if (firstLiveMs < 0) {
+      firstLiveMs = nowMs;
+      firstLive = jiffies;
+    }
+    if (jiffies > lastLive) {
+      lastLiveMs = nowMs;
+      lastLiveSteadyMs = steadyMs;
+      lastLive = jiffies;
+    }
+  }
+
+  void onConnected() {
+    connectionEstimate = new OriginEstimate();
+    liveUpdateOnConnection = false;
+  }
+
+  /**
+   * Resets the estimate and returns true if the legacy master has rebooted, which shows as a dump
+   * whose newest timestamp is lower than an earlier one. Call only after a dump is complete.
+   */
+  boolean resetIfRebooted() {
+    if (connectionEstimate.newest == Long.MIN_VALUE
+        || connectionEstimate.newest >= overallEstimate.newest) {
+      return false;
+    }
+    overallEstimate = new OriginEstimate();
+    overallEstimate.include(connectionEstimate.zeroMs, connectionEstimate.newest);
+    liveEstimate = new OriginEstimate();
+    liveUpdateOnConnection = false;
+    firstLiveMs = -1;
+    lastLive = 0;
+    return true;
+  }
+
+  /**
+   * Converts jiffies to wall-clock milliseconds, capped at {@code nowMs}. Requires at least one
+   * earlier sample.
+   */
+  long toWallMs(long jiffies, long nowMs) {
+    return Math.max(0, Math.min(nowMs, zeroMs() + jiffiesToMillis(jiffies)));
+  }
+
+  /** Returns the estimated wall-clock time at which the master's jiffies counter was zero. */
+  private long zeroMs() {
+    boolean contradicted =
+        hasLiveSample() && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
+    return contradicted ? liveEstimate.zeroMs : overallEstimate.zeroMs;
+  }
+
+  /** Returns whether a live update has arrived, which makes the converted times accurate to 2 s. */
+  boolean hasLiveSample() {
+    return firstLiveMs >= 0;
+  }
+
+  /**
+   * Returns the tick rate measured from live updates. Empty until they span {@value
+   * #MIN_MEASUREMENT_MS} ms, or if no standard rate matches.
+   */
+  OptionalInt measuredRate() {
+    long span = lastLiveMs - firstLiveMs;
+    if (firstLiveMs < 0 || span < MIN_MEASUREMENT_MS) {
+      return OptionalInt.empty();
+    }
+    double measured = (lastLive - firstLive) * 1000.0 / span;
+    return Arrays.stream(RATES).filter(hz -> Math.abs(measured - hz) <= hz * 0.08).findFirst();
+  }
+
+  private long jiffiesToMillis(long jiffies) {
+    return Math.multiplyHigh(jiffies, 1000L) == 0 ? jiffies * 1000 / rate : jiffies / rate * 1000;
+  }
+}

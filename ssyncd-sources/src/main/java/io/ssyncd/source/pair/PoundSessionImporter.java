@@ -1,0 +1,152 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.source.pound.FarmConfig;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/** Decides which of the legacy master's Pound sessions must be replicated. Not thread-safe. */
+final class PoundSessionImporter {
+  /** The legacy master sends only the low byte of each listener, service and backend ID. */
+  private static final int ID_VALUES = 256;
+
+  private final ImportKeyMapper keyMapper;
+  private final ImportOptions options;
+  private final HostClock clock;
+  private final Map<String, Optional<FarmConfig>> farms = new HashMap<>();
+  final ImportCounters counters = new ImportCounters();
+  private long lagMs = Long.MAX_VALUE;
+
+  /** The last access time of each session, as reported by the legacy master. */
+  private final Map<HttpKey, Long> masterLastAccessMs = new HashMap<>();
+
+  PoundSessionImporter(ImportKeyMapper keyMapper, ImportOptions options, HostClock clock) {
+    this.keyMapper = keyMapper;
+    this.options = options;
+    this.clock = clock;
+  }
+
+  /**
+   * Returns the session to replicate, or null if the frame is skipped. This method counts skipped
+   * frames, and the caller counts added and updated sessions.
+   */
+  @Nullable HttpSession toSessionIfChanged(PairFrame.Session frame, boolean live) {
+    HttpSession session = frame.session();
+    long now = clock.millis();
+    if (live) {
+      lagMs = Math.min(lagMs, now - session.lastAccessMs());
+    }
+    FarmConfig config = farmConfig(session.key().farm());
+    if (config != null && isAmbiguous(session, config)) {
+      counters.countRefusal("ambiguous-id");
+      return null;
+    }
+    if (masterLastAccessMs.size() < LegacyFrameImporter.MAX_TRACKED
+        || masterLastAccessMs.containsKey(session.key())) {
+      masterLastAccessMs.put(session.key(), session.lastAccessMs());
+    }
+    long ttlMs = ttlMs(session.key());
+    if (isExpired(session, ttlMs, now)) {
+      counters.expired++;
+      return null;
+    }
+    HttpSession labelled = keyMapper.toReplicatedSession(session);
+    return keyMapper.findReplicated(session.key()) instanceof HttpSession known
+        ? filterUpdate(labelled, known, ttlMs)
+        : labelled;
+  }
+
+  private @Nullable HttpSession filterUpdate(HttpSession session, HttpSession known, long ttlMs) {
+    long newer = session.lastAccessMs() - known.lastAccessMs();
+    if (session.equals(known)) {
+      counters.unchanged++;
+      return null;
+    }
+    if (newer < 0) {
+      counters.older++;
+      return null;
+    }
+    boolean moved =
+        session.backend() != known.backend() || !session.address().equals(known.address());
+    if (!moved && newer < options.thinning().intervalMs(ttlMs)) {
+      counters.thinned++;
+      return null;
+    }
+    return session;
+  }
+
+  /**
+   * Returns the session's last access according to the legacy master, or empty if the session is
+   * not tracked.
+   */
+  OptionalLong masterLastAccessMs(HttpKey key) {
+    Long told = masterLastAccessMs.get(key);
+    return told == null ? OptionalLong.empty() : OptionalLong.of(told);
+  }
+
+  void remove(HttpKey key) {
+    masterLastAccessMs.remove(key);
+  }
+
+  /**
+   * Returns whether the replicated session has exceeded its TTL, so that its deletion is a normal
+   * expiry.
+   */
+  boolean hasExpired(HttpKey key) {
+    return keyMapper.findReplicated(key) instanceof HttpSession known
+        && isExpired(known, ttlMs(key), clock.millis());
+  }
+
+  private boolean isExpired(HttpSession session, long ttl, long now) {
+    return ttl > 0
+        && session.lastAccessMs() / 1000 + ttl / 1000 < now / 1000
+        && !clock.wasSetForwardWithin(ttl);
+  }
+
+  /**
+   * Returns whether the session's one-byte IDs are ambiguous, because the farm has more than 256
+   * listeners, services or backends at one level.
+   */
+  private static boolean isAmbiguous(HttpSession session, FarmConfig config) {
+    if (config.listeners().size() > ID_VALUES) {
+      return true;
+    }
+    long listener = session.key().listener();
+    if (listener >= config.listeners().size()) {
+      return false;
+    }
+    FarmConfig.Listener of = config.listeners().get((int) listener);
+    FarmConfig.Service service = config.service(session.key());
+    return of.services().size() > ID_VALUES
+        || service != null && service.backends().size() > ID_VALUES;
+  }
+
+  private long ttlMs(HttpKey key) {
+    FarmConfig config = farmConfig(key.farm());
+    return config == null ? 0 : config.ttl(key).map(ttl -> ttl.toMillis()).orElse(0L);
+  }
+
+  private @Nullable FarmConfig farmConfig(String name) {
+    if (!farms.containsKey(name) && farms.size() >= MAX_CACHED_FARMS) {
+      farms.clear();
+    }
+    return farms.computeIfAbsent(name, options.farms()).orElse(null);
+  }
+
+  private static final int MAX_CACHED_FARMS = 1024;
+
+  /** See {@link ImportReport.Time#sessionLagMs}. */
+  OptionalLong lagMs() {
+    return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
+  }
+
+  static Mutation toPutMutation(HttpSession session) {
+    return new Mutation.Put(session);
+  }
+}

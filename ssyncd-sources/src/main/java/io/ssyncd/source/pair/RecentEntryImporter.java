@@ -1,0 +1,253 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.table.TableView;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Converts the legacy master's xt_recent entries from jiffies to wall-clock time. The raw
+ * timestamps are kept, because the conversion gets more accurate as live updates arrive. An entry
+ * whose time changes by more than a second is replicated again. Not thread-safe.
+ */
+final class RecentEntryImporter {
+  /**
+   * The maximum number of entries whose raw timestamps are kept. Further entries are converted once
+   * and never corrected.
+   */
+  static final int MAX_RAW_ENTRIES = 1 << 17;
+
+  /** Smaller corrections of an entry's time are not replicated. */
+  static final long TOLERANCE_MS = 1_000;
+
+  private final TableView table;
+  private final HostClock clock;
+  private final LegacyJiffiesConverter jiffies;
+  private final Map<RecentKey, RawEntry> rawEntries = new LinkedHashMap<>();
+  final ImportCounters counters = new ImportCounters();
+  private int connection;
+
+  /**
+   * Timestamps from earlier connections predate a reboot of the legacy master, which reset its
+   * jiffies counter.
+   */
+  private int firstConnectionSinceReboot;
+
+  private static final class RawEntry {
+    int ttl;
+    long[] stamps;
+    @Nullable RecentEntry reported;
+    boolean deferred;
+    int connection;
+
+    RawEntry(int ttl, long[] stamps) {
+      this.ttl = ttl;
+      this.stamps = stamps;
+    }
+  }
+
+  RecentEntryImporter(TableView table, HostClock clock, LegacyJiffiesConverter jiffies) {
+    this.table = table;
+    this.clock = clock;
+    this.jiffies = jiffies;
+  }
+
+  /**
+   * Records a new connection to the legacy master.
+   *
+   * @param number the connection's sequence number
+   */
+  void onConnected(int number) {
+    connection = number;
+    jiffies.onConnected();
+  }
+
+  /** Checks whether the legacy master has rebooted. Called once its dump is complete. */
+  void onDumpComplete() {
+    if (jiffies.resetIfRebooted()) {
+      firstConnectionSinceReboot = connection;
+    }
+  }
+
+  /** Returns why an entry's timestamp is implausible, or null if the entry is acceptable. */
+  @Nullable String rejectionReason(PairFrame.Entry frame) {
+    long[] stamps = oldestFirst(frame.jiffies(), frame.index());
+    return jiffies.rejectionReason(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis());
+  }
+
+  /**
+   * Returns the time of the entry's last packet according to the legacy master, or empty if the
+   * entry is not tracked.
+   */
+  OptionalLong masterLastSeenMs(RecentKey key) {
+    RawEntry row = rawEntries.get(key);
+    return row == null
+        ? OptionalLong.empty()
+        : OptionalLong.of(jiffies.toWallMs(row.stamps[row.stamps.length - 1], clock.millis()));
+  }
+
+  /**
+   * Stores an entry from a dump for later conversion; see {@link #deferredKeys}. Returns false if
+   * the capacity is reached.
+   */
+  boolean defer(PairFrame.Entry frame) {
+    RawEntry row = rowOfResponse(frame);
+    if (row == null) {
+      return false;
+    }
+    // A frame that replaces an already deferred entry counts as an update.
+    counters.updated += row.deferred ? 1 : 0;
+    row.deferred = true;
+    return true;
+  }
+
+  /**
+   * Returns the entry to replicate, or null if the frame is unchanged or outdated. Skipped frames
+   * are counted.
+   */
+  @Nullable RecentEntry toEntryIfChanged(PairFrame.Entry frame, boolean live) {
+    RawEntry row = storeRawEntry(frame, live);
+    if (row == null) {
+      row = new RawEntry(frame.ttl(), oldestFirst(frame.jiffies(), frame.index()));
+    }
+    return convertIfChanged(frame.key(), row);
+  }
+
+  /**
+   * Returns the deferred entry to replicate, or null if the entry is unknown, unchanged or
+   * outdated.
+   */
+  @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
+    RawEntry row = rawEntries.get(key);
+    return row == null ? null : convertIfChanged(key, row);
+  }
+
+  /** Returns the keys of the dump entries that have not been converted yet. */
+  List<RecentKey> deferredKeys() {
+    List<RecentKey> waiting = new ArrayList<>();
+    rawEntries.forEach(
+        (key, row) -> {
+          if (row.deferred) {
+            waiting.add(key);
+          }
+        });
+    return waiting;
+  }
+
+  /**
+   * Returns the entries to replicate again, because a better estimate of the master's jiffies
+   * counter has changed their times.
+   */
+  List<RecentEntry> correctedEntries() {
+    long now = clock.millis();
+    List<RecentEntry> again = new ArrayList<>();
+    rawEntries.forEach(
+        (key, row) -> {
+          RecentEntry reported = row.reported;
+          if (reported != null
+              && row.connection >= firstConnectionSinceReboot
+              && reported.equals(table.get(key))) {
+            RecentEntry better = toWallClockEntry(key, row, now);
+            if (!isWithinTolerance(better, reported)) {
+              row.reported = better;
+              again.add(better);
+            }
+          }
+        });
+    return again;
+  }
+
+  /** Stores an entry that arrived in response to a request, not as a live event. */
+  private @Nullable RawEntry rowOfResponse(PairFrame.Entry frame) {
+    return storeRawEntry(frame, /* live= */ false);
+  }
+
+  private @Nullable RawEntry storeRawEntry(PairFrame.Entry frame, boolean live) {
+    long[] stamps = oldestFirst(frame.jiffies(), frame.index());
+    jiffies.addSample(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis(), live);
+    RawEntry row = rawEntries.get(frame.key());
+    if (row == null && rawEntries.size() < MAX_RAW_ENTRIES) {
+      row = new RawEntry(frame.ttl(), stamps);
+      rawEntries.put(frame.key(), row);
+    } else if (row != null) {
+      row.ttl = frame.ttl();
+      row.stamps = stamps;
+    }
+    if (row != null) {
+      row.connection = connection;
+    }
+    return row;
+  }
+
+  private @Nullable RecentEntry convertIfChanged(RecentKey key, RawEntry row) {
+    row.deferred = false;
+    RecentEntry entry = toWallClockEntry(key, row, clock.millis());
+    RecentEntry reported = row.reported;
+    if (reported != null && isWithinTolerance(entry, reported)) {
+      counters.unchanged++;
+      return null;
+    }
+    if (table.get(key) instanceof RecentEntry known && !known.equals(reported)) {
+      if (isWithinTolerance(entry, known)) {
+        row.reported = known;
+        counters.unchanged++;
+        return null;
+      }
+      if (known.lastSeenMs() > entry.lastSeenMs()) {
+        counters.older++;
+        return null;
+      }
+    }
+    row.reported = entry;
+    return entry;
+  }
+
+  private RecentEntry toWallClockEntry(RecentKey key, RawEntry row, long now) {
+    long[] times = new long[row.stamps.length];
+    for (int i = 0; i < times.length; i++) {
+      times[i] = jiffies.toWallMs(row.stamps[i], now);
+    }
+    return new RecentEntry(key, row.ttl, times);
+  }
+
+  private static boolean isWithinTolerance(RecentEntry one, RecentEntry other) {
+    return one.stamps() == other.stamps()
+        && one.ttl() == other.ttl()
+        && Math.abs(one.lastSeenMs() - other.lastSeenMs()) <= TOLERANCE_MS;
+  }
+
+  /** Returns whether the legacy master has sent this entry and the entry is still tracked. */
+  boolean has(RecentKey key) {
+    return rawEntries.containsKey(key);
+  }
+
+  void remove(RecentKey key) {
+    rawEntries.remove(key);
+  }
+
+  /**
+   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code index} normally points
+   * to the oldest one. If the index is wrong, as with large rings, the values are sorted, which is
+   * safe because a 64-bit counter does not wrap.
+   */
+  static long[] oldestFirst(long[] ring, int index) {
+    long[] turned = new long[ring.length];
+    int from = index < ring.length ? index : 0;
+    boolean ascending = true;
+    for (int i = 0; i < ring.length; i++) {
+      turned[i] = ring[(from + i) % ring.length];
+      ascending &= i == 0 || turned[i] >= turned[i - 1];
+    }
+    if (!ascending) {
+      Arrays.sort(turned);
+    }
+    return turned;
+  }
+}

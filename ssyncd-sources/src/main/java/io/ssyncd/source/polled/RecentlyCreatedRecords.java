@@ -1,0 +1,72 @@
+package io.ssyncd.source.polled;
+
+import io.ssyncd.session.SessionKey;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * Remembers the records that this host created because it had none for a client. If the cluster
+ * already had a record, the client was rebalanced by accident. The client then keeps its earlier
+ * backend, unless it stays on the new backend for {@link #SETTLE_TIME}. Only recent records are
+ * remembered; for the others, the newer record wins. Thread-safe.
+ */
+public final class RecentlyCreatedRecords {
+  /**
+   * How long a client must use a new backend before that backend wins. This is longer than a VIP
+   * stays on a balancer in transit during a failover.
+   */
+  static final Duration SETTLE_TIME = Duration.ofSeconds(10);
+
+  /** An entry that was not updated for this long belongs to an earlier session of the client. */
+  static final Duration EXPIRY = Duration.ofMinutes(10);
+
+  private static final int MAX_ENTRIES = 16_384;
+  private static final long LONG_AGO = Long.MIN_VALUE;
+
+  private record Entry(long createdMs, long updatedMs) {}
+
+  /** Ordered by last update, oldest first. */
+  private final Map<SessionKey, Entry> entries = new LinkedHashMap<>();
+
+  /**
+   * Records a locally created record. Repeated calls within {@link #EXPIRY} keep the first creation
+   * time.
+   */
+  public synchronized void onCreated(SessionKey key, long atMs) {
+    Entry before = entries.get(key);
+    boolean isNew = before == null || atMs - before.updatedMs() >= EXPIRY.toMillis();
+    put(key, new Entry(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
+  }
+
+  /**
+   * Records that this host deleted a record on purpose, so that the client's next record is not
+   * treated as an accidental rebalancing.
+   */
+  public synchronized void onDeleted(SessionKey key, long atMs) {
+    put(key, new Entry(LONG_AGO, atMs));
+  }
+
+  /** Forgets a record that has reached its TTL. */
+  public synchronized void onExpired(SessionKey key) {
+    entries.remove(key);
+  }
+
+  /**
+   * Returns whether this host created the record less than {@link #SETTLE_TIME} before {@code
+   * usedMs}.
+   */
+  public synchronized boolean isUnsettled(SessionKey key, long usedMs) {
+    Entry entry = entries.get(key);
+    return entry != null && usedMs < entry.createdMs() + SETTLE_TIME.toMillis();
+  }
+
+  private void put(SessionKey key, Entry entry) {
+    entries.remove(key);
+    entries.put(key, entry);
+    if (entries.size() > MAX_ENTRIES) {
+      entries.remove(entries.keySet().iterator().next());
+    }
+  }
+}

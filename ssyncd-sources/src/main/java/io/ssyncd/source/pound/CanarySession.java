@@ -1,0 +1,63 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Creates a dummy session that is written to Pound before a dump. If the dump lacks this session,
+ * Pound has stopped sending session events. The last access is in 1970, so Pound's next expiry
+ * sweep removes the session. Canary sessions from any member are never replicated.
+ */
+final class CanarySession {
+  /**
+   * The key prefix starts with a control character, which cannot occur in a real header, cookie or
+   * URL.
+   */
+  private static final Bytes PREFIX =
+      Bytes.of("\u0001ssyncd-canary-".getBytes(StandardCharsets.US_ASCII));
+
+  /** A placeholder address. Pound selects the backend by its position and only logs the address. */
+  private static final Bytes ADDRESS = Bytes.utf8("0.0.0.0");
+
+  /** One second after 1970 began, because Pound interprets 0 as the current time. */
+  private static final long LAST_ACCESS_MS = 1000;
+
+  private CanarySession() {}
+
+  static boolean isCanary(HttpKey key) {
+    Bytes bytes = key.key();
+    if (bytes.length() < PREFIX.length()) {
+      return false;
+    }
+    for (int i = 0; i < PREFIX.length(); i++) {
+      if (bytes.at(i) != PREFIX.at(i)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Creates the canary for one dump, in the first service that has sticky sessions and a backend.
+   *
+   * @param number distinguishes this canary from earlier ones that are still in Pound
+   * @return empty if the farm has no such service
+   */
+  static Optional<HttpSession> create(FarmConfig farm, String name, long number) {
+    for (int l = 0; l < farm.listeners().size(); l++) {
+      List<FarmConfig.Service> services = farm.listeners().get(l).services();
+      for (int s = 0; s < services.size(); s++) {
+        if (services.get(s).keepsSessions() && !services.get(s).backends().isEmpty()) {
+          Bytes key = Bytes.utf8(PREFIX.latin1() + Long.toHexString(number));
+          return Optional.of(
+              new HttpSession(new HttpKey(name, l, s, key), 0, ADDRESS, LAST_ACCESS_MS));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+}

@@ -1,0 +1,180 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import java.io.IOException;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects the end of a Pound session dump, which the protocol does not signal. Pound 2.8a.15 reads
+ * requests and responds in one thread. Once Pound has read SYNC_REQUEST, ssyncd sends a marker
+ * frame that Pound ignores. Once Pound has read the marker too, the entire dump is in the receive
+ * buffer, and it is complete when those bytes have been read.
+ *
+ * <p>Pound must not read both frames with the same {@code recv} call. The marker is therefore sent
+ * only after the canary (a test session written just before the request) has come back, or a few
+ * milliseconds after Pound read the request.
+ *
+ * <p>Only the reader thread may use this class, except for {@link #result()}.
+ */
+final class DumpEndDetector {
+  /** The socket operations that are needed to detect the end of a dump. */
+  interface DumpSocket {
+    /** See {@link SocketQueue#sendQueueBytes()}. */
+    OptionalInt sendQueueBytes();
+
+    /** See {@link SocketQueue#receiveQueueBytes()}. */
+    OptionalInt receiveQueueBytes();
+
+    /**
+     * Returns whether Pound has closed the connection. The kernel then discards the data that Pound
+     * had not read.
+     */
+    boolean isPeerClosed();
+
+    /**
+     * Sends a frame that Pound ignores. Returns false without sending if another thread is
+     * currently sending.
+     */
+    boolean trySendMarker() throws IOException;
+  }
+
+  /**
+   * Returns whether Pound has not read the dump request yet. Frames that arrive until then are not
+   * part of the dump.
+   */
+  boolean isRequestUnread() {
+    return step == Step.ASKED && requestReadNanos == null;
+  }
+
+  private enum Step {
+    ASKED,
+    MARKED,
+    DRAINING,
+    QUIETING,
+    DONE
+  }
+
+  /**
+   * The delay between Pound's reading of the dump request and the sending of the marker frame. It
+   * is about 10,000 times what one {@code recv} call needs to move on to the next buffer.
+   */
+  static final long MARKER_DELAY_NANOS = 5_000_000;
+
+  private final long generation;
+  private final @Nullable HttpKey canary;
+  private final long quietNanos;
+  private final CompletableFuture<Dump> result = new CompletableFuture<>();
+  private Step step = Step.ASKED;
+  private boolean canarySeen;
+  private long frames;
+  private long remaining;
+  private long lastBytesNanos;
+  private @Nullable Long requestReadNanos;
+
+  /**
+   * Creates a detector for a dump that is about to be requested.
+   *
+   * @param generation the dump's sequence number
+   * @param canary the test session that is written just before the request, or null
+   * @param quietNanos the idle time that ends the dump if the kernel does not report the send queue
+   *     size
+   */
+  DumpEndDetector(long generation, @Nullable HttpKey canary, long quietNanos, long nowNanos) {
+    this.generation = generation;
+    this.canary = canary;
+    this.quietNanos = quietNanos;
+    this.lastBytesNanos = nowNanos;
+  }
+
+  long generation() {
+    return generation;
+  }
+
+  /**
+   * Returns a future that completes when the dump ends, or fails with the reason why the dump was
+   * aborted.
+   */
+  CompletableFuture<Dump> result() {
+    return result;
+  }
+
+  /** Counts a received session other than one of ssyncd's own test sessions. */
+  void onSessionFrame() {
+    frames++;
+  }
+
+  /**
+   * Handles a received canary (test session), which may belong to this dump or to an earlier one.
+   */
+  void onCanary(HttpKey key) {
+    if (key.equals(canary)) {
+      canarySeen = true;
+    } else {
+      frames++;
+    }
+  }
+
+  /**
+   * Advances the detection after the frames of a read have been processed, or after a poll timeout.
+   *
+   * @param bytes the number of bytes read, or 0
+   * @return the dump if it is now complete, otherwise null
+   */
+  @Nullable Dump advance(int bytes, long nowNanos, DumpSocket socket) throws IOException {
+    if (bytes > 0) {
+      lastBytesNanos = nowNanos;
+      remaining -= bytes;
+    }
+    switch (step) {
+      case ASKED -> sendMarkerIfReady(nowNanos, socket);
+      case MARKED -> checkMarkerRead(socket);
+      default -> {}
+    }
+    boolean drained = step == Step.DRAINING && remaining <= 0;
+    boolean quiet = step == Step.QUIETING && nowNanos - lastBytesNanos >= quietNanos;
+    if (!drained && !quiet) {
+      return null;
+    }
+    step = Step.DONE;
+    return new Dump(generation, drained ? Dump.End.MARKER : Dump.End.QUIET, liveness(), nowNanos);
+  }
+
+  private void sendMarkerIfReady(long nowNanos, DumpSocket socket) throws IOException {
+    OptionalInt unsent = socket.sendQueueBytes();
+    if (unsent.isEmpty()) {
+      step = Step.QUIETING;
+    } else if (unsent.getAsInt() == 0) {
+      long taken = requestReadNanos == null ? nowNanos : requestReadNanos;
+      requestReadNanos = taken;
+      boolean apart = canarySeen || nowNanos - taken >= MARKER_DELAY_NANOS;
+      if (apart && socket.trySendMarker()) {
+        step = Step.MARKED;
+      }
+    }
+  }
+
+  private void checkMarkerRead(DumpSocket socket) {
+    OptionalInt unsent = socket.sendQueueBytes();
+    // The send queue also becomes empty when Pound dies, because the kernel discards it after the
+    // hangup. So check the queue first and the hangup second.
+    if (unsent.isEmpty() || unsent.getAsInt() != 0 || socket.isPeerClosed()) {
+      return;
+    }
+    OptionalInt unread = socket.receiveQueueBytes();
+    if (unread.isEmpty()) {
+      step = Step.QUIETING;
+    } else {
+      step = Step.DRAINING;
+      remaining = unread.getAsInt();
+    }
+  }
+
+  private Dump.Liveness liveness() {
+    if (canarySeen) {
+      return Dump.Liveness.LIVE;
+    }
+    return canary != null && frames == 0 ? Dump.Liveness.DEAF : Dump.Liveness.UNPROVEN;
+  }
+}

@@ -1,0 +1,50 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.log.concurrent.Backoff;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks a Pound process that sends no session events, and schedules rechecks because the diagnosis
+ * may be wrong. Rechecks back off, since each one leaves a dummy session in Pound until its next
+ * expiry sweep. Thread-safe.
+ */
+final class EventStreamCheck {
+  private final Backoff backoff;
+  private @Nullable PeerProcess process;
+  private int consecutiveFailures;
+  private long nextCheckNanos;
+
+  EventStreamCheck(PoundLinkConfig.BackOff backoff) {
+    this.backoff = backoff.newBackoff();
+  }
+
+  /**
+   * Records that a dump from the process returned no events.
+   *
+   * @return the number of consecutive such dumps
+   */
+  synchronized int recordFailure(PeerProcess checkedProcess, long nowNanos) {
+    consecutiveFailures = checkedProcess.equals(process) ? consecutiveFailures + 1 : 1;
+    process = checkedProcess;
+    if (consecutiveFailures == 1) {
+      backoff.reset();
+    }
+    nextCheckNanos = nowNanos + backoff.next().toNanos();
+    return consecutiveFailures;
+  }
+
+  /** Resets the backoff after Pound was shown to send events. */
+  synchronized void recordSuccess() {
+    process = null;
+    consecutiveFailures = 0;
+  }
+
+  /**
+   * Returns how long to wait before checking the process again, or zero if it may be checked now.
+   */
+  synchronized Duration timeUntilNextCheck(PeerProcess checkedProcess, long nowNanos) {
+    boolean waits = checkedProcess.equals(process) && nextCheckNanos - nowNanos > 0;
+    return waits ? Duration.ofNanos(nextCheckNanos - nowNanos) : Duration.ZERO;
+  }
+}

@@ -1,0 +1,152 @@
+package io.ssyncd.source.pound;
+
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Determines which version of pound.cfg a running Pound has loaded. Pound reads the file only at
+ * startup, so the file may have changed since. This class uses the versions seen since the daemon
+ * started, and a cached copy from earlier runs. Not thread-safe.
+ */
+final class LoadedPoundConfigTracker {
+  /**
+   * The maximum number of remembered versions of pound.cfg. Each relevant change to the file
+   * creates a version.
+   */
+  private static final int MAX_VERSIONS = 8;
+
+  /**
+   * Tolerance for a start script that writes pound.cfg and then executes Pound directly, without
+   * Pound's monitor process.
+   */
+  private static final long START_SLACK_MS = 100;
+
+  /**
+   * Tolerance for the imprecise start time of a Pound worker, which is forked after its monitor
+   * process has read pound.cfg. A change to the file within this time is mistaken for the version
+   * that Pound loaded.
+   */
+  private static final long FORK_SLACK_MS = 12;
+
+  private final Optional<FarmConfigCache> cache;
+  private final Deque<ConfigVersion> versions =
+      new ArrayDeque<>(); // The versions are ordered newest first.
+
+  /** Whether pound.cfg on disk still matches the newest remembered version. */
+  private boolean newestIsCurrent;
+
+  private @Nullable LoadedConfig last;
+
+  /**
+   * One version of pound.cfg, with the time it took effect and the time it was last seen on disk.
+   */
+  private record ConfigVersion(PoundFarm farm, Instant from, Instant lastSeen) {
+    boolean wasCurrentAt(long ms, long slackMs, boolean stillCurrent) {
+      return from.toEpochMilli() <= ms + slackMs
+          && (stillCurrent || ms + START_SLACK_MS <= lastSeen.toEpochMilli());
+    }
+  }
+
+  private record LoadedConfig(PeerProcess monitor, PoundFarm farm) {}
+
+  LoadedPoundConfigTracker(Optional<FarmConfigCache> cache) {
+    this.cache = cache;
+  }
+
+  /** Records the current contents of pound.cfg. */
+  void onFileRead(PoundFarm now) {
+    ConfigVersion before = versions.peekFirst();
+    Instant at = Instant.now();
+    boolean untouched =
+        before != null
+            && newestIsCurrent
+            && !now.lastChanged().isAfter(before.lastSeen())
+            && before.farm().isEquivalentTo(now);
+    if (untouched) {
+      versions.removeFirst();
+      versions.addFirst(new ConfigVersion(now, before.from(), at));
+      return;
+    }
+    if (versions.size() == MAX_VERSIONS) {
+      versions.removeLast();
+    }
+    // A symlink may now point to an older file. That version took effect no earlier than the
+    // previous check.
+    boolean older = before != null && now.lastChanged().isBefore(before.lastSeen());
+    versions.addFirst(new ConfigVersion(now, older ? before.lastSeen() : now.lastChanged(), at));
+    newestIsCurrent = true;
+  }
+
+  /**
+   * Records that pound.cfg is missing or invalid, so the configuration of a Pound that starts now
+   * is unknown.
+   */
+  void onFileUnreadable() {
+    newestIsCurrent = false;
+  }
+
+  /** Returns the configuration that the given Pound process loaded, or null if it is unknown. */
+  @Nullable PoundFarm configLoadedBy(Peer peer) {
+    if (peer.process().pid() == ProcessHandle.current().pid()) {
+      return configOfInProcessPound(peer);
+    }
+    PeerProcess monitor = peer.process().findMonitor().orElse(null);
+    LoadedConfig before = last;
+    if (before != null && before.monitor().equals(monitor)) {
+      return before.farm();
+    }
+    PoundFarm found =
+        monitor == null
+            ? null
+            : cache.flatMap(copy -> copy.load(monitor)).map(this::preferLiveFile).orElse(null);
+    if (found == null) {
+      boolean forked = monitor != null && !monitor.equals(peer.process());
+      found = configAt(peer.configuredAtMs(), forked ? FORK_SLACK_MS : START_SLACK_MS);
+      if (found != null && monitor != null && cache.isPresent()) {
+        cache.get().save(monitor, found);
+      }
+    }
+    last = found == null || monitor == null ? null : new LoadedConfig(monitor, found);
+    return found;
+  }
+
+  /**
+   * Prefers the live configuration file over the cached copy when both are equal, so that messages
+   * show the real path.
+   */
+  private PoundFarm preferLiveFile(PoundFarm copy) {
+    return versions.stream()
+        .map(ConfigVersion::farm)
+        .filter(copy::isEquivalentTo)
+        .findFirst()
+        .orElse(copy);
+  }
+
+  private @Nullable PoundFarm configAt(long ms, long slackMs) {
+    boolean stillCurrent = newestIsCurrent;
+    for (ConfigVersion text : versions) {
+      if (text.wasCurrentAt(ms, slackMs, stillCurrent)) {
+        return text.farm();
+      }
+      stillCurrent = false;
+    }
+    return null;
+  }
+
+  /**
+   * Returns the configuration of a Pound simulator that runs inside this JVM, as in the demo, or
+   * null if it is unknown. Only the file's modification time shows whether the simulator loaded the
+   * current version.
+   */
+  private @Nullable PoundFarm configOfInProcessPound(Peer peer) {
+    ConfigVersion now = newestIsCurrent ? versions.peekFirst() : null;
+    if (now == null) {
+      return null;
+    }
+    long changedMs = now.farm().config().newestModification().toEpochMilli();
+    return changedMs <= peer.configuredAtMs() + START_SLACK_MS ? now.farm() : null;
+  }
+}

@@ -1,0 +1,132 @@
+package io.ssyncd.source.pound;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Locale;
+
+/**
+ * One line of a pound.cfg. Strings have one character per byte (ISO-8859-1).
+ *
+ * @param file the file that contains the line, which may be an included file
+ * @param number the line number, starting at 1
+ * @param directive the first word
+ * @param rest the text after the directive, without leading but with trailing whitespace
+ */
+record PoundConfigLine(Path file, int number, String directive, String rest) {
+  /** Parses a line. Blank lines and comments get an empty directive. */
+  static PoundConfigLine parse(Path file, int number, String text) {
+    int from = skipBlanks(text, 0);
+    int to = from;
+    if (from < text.length() && text.charAt(from) != '#') {
+      while (to < text.length() && !isBlank(text.charAt(to))) {
+        to++;
+      }
+    }
+    String directive = text.substring(from, to);
+    String rest = directive.isEmpty() ? "" : text.substring(skipBlanks(text, to));
+    return new PoundConfigLine(file, number, directive, rest);
+  }
+
+  /** Returns the directive in lower case, because Pound's directives are case-insensitive. */
+  String lowerCaseDirective() {
+    return directive.toLowerCase(Locale.ROOT);
+  }
+
+  /**
+   * Returns the line with a lower-case directive and normalised surrounding whitespace, for
+   * comparisons.
+   */
+  String normalized() {
+    return lowerCaseDirective() + " " + value();
+  }
+
+  /** Returns the text after the directive, without trailing whitespace. */
+  String value() {
+    int to = rest.length();
+    while (to > 0 && isBlank(rest.charAt(to - 1))) {
+      to--;
+    }
+    return rest.substring(0, to);
+  }
+
+  void requireNoArgument() throws FarmConfigException {
+    if (!value().isEmpty()) {
+      throw syntaxError(directive + " takes no argument");
+    }
+  }
+
+  /** Returns the argument, which must be exactly one word. */
+  String wordArgument() throws FarmConfigException {
+    String word = value();
+    if (word.isEmpty() || word.indexOf(' ') >= 0 || word.indexOf('\t') >= 0) {
+      throw syntaxError(directive + " must be followed by exactly one word");
+    }
+    return word;
+  }
+
+  /** Returns the argument without its enclosing double quotes, which are required. */
+  String quotedArgument() throws FarmConfigException {
+    String text = value();
+    if (text.length() < 3 || !text.startsWith("\"") || !text.endsWith("\"")) {
+      throw syntaxError(directive + " must be followed by a string in double quotes");
+    }
+    return text.substring(1, text.length() - 1);
+  }
+
+  /**
+   * Parses the argument as an integer in the given range. As in Pound, a plus sign or a leading
+   * zero is invalid.
+   */
+  int intArgument(int min, int max) throws FarmConfigException {
+    String text = value();
+    try {
+      int number = Integer.parseInt(text);
+      if (number >= min && number <= max && text.equals(Integer.toString(number))) {
+        return number;
+      }
+    } catch (NumberFormatException e) {
+      throw syntaxError(directive + " must be followed by a number");
+    }
+    throw syntaxError(directive + " must be between " + min + " and " + max);
+  }
+
+  /** Parses the argument, which must be 0 or 1. */
+  boolean booleanArgument() throws FarmConfigException {
+    return intArgument(0, 1) == 1;
+  }
+
+  /**
+   * Returns whether the argument is 1. Accepts any other argument, because other Pound releases may
+   * use a different syntax.
+   */
+  boolean isOne() {
+    return value().equals("1");
+  }
+
+  FarmConfigException syntaxError(String what) {
+    return new FarmConfigException(location() + ": " + what);
+  }
+
+  /** Returns {@code file:line}, for error messages. */
+  String location() {
+    return file + ":" + number;
+  }
+
+  /** Decodes text that was read as ISO-8859-1 again, as UTF-8. */
+  static String decodeAsUtf8(String text) {
+    return new String(text.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+  }
+
+  private static int skipBlanks(String text, int from) {
+    int at = from;
+    while (at < text.length() && isBlank(text.charAt(at))) {
+      at++;
+    }
+    return at;
+  }
+
+  /** Pound treats only spaces and tabs as whitespace. */
+  private static boolean isBlank(char c) {
+    return c == ' ' || c == '\t';
+  }
+}

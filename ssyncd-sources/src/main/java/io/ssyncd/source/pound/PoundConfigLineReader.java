@@ -1,0 +1,307 @@
+package io.ssyncd.source.pound;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the lines of a pound.cfg, and expands {@code Include} and {@code IncludeDir} wherever they
+ * appear. Pound supports these directives up to 2.8a.13.
+ *
+ * <p>Relative paths are resolved against the main file's directory, because Pound's working
+ * directory is unknown. As in Pound, a line ends at its first carriage return.
+ */
+final class PoundConfigLineReader {
+  static final int MAX_FILE_BYTES = 4 * 1024 * 1024;
+
+  /** The size limit for the main file and all included files together. */
+  static final int MAX_TOTAL_BYTES = 16 * 1024 * 1024;
+
+  /** The maximum number of files read. A file counts each time it is included. */
+  static final int MAX_FILES = 1000;
+
+  /** The maximum number of files in one {@code IncludeDir}, the same limit as in Pound. */
+  static final int MAX_DIRECTORY_FILES = 200;
+
+  /** The maximum nesting depth of includes, the same limit as in Pound. */
+  static final int MAX_DEPTH = 99;
+
+  /** The maximum length of a chain of symbolic links. */
+  private static final int MAX_LINKS = 8;
+
+  /** Pound reads lines into a buffer of 4,096 bytes. */
+  static final int MAX_LINE_BYTES = 4095;
+
+  /**
+   * The directives that affect sessions. Other lines are not retained, because they may contain
+   * secrets.
+   */
+  private static final Set<String> SESSION_DIRECTIVES =
+      Set.of(
+          ("name user ignorecase listenhttp listenhttps service end address port url orurls"
+                  + " headrequire headdeny disabled backend emergency redirect redirectappend"
+                  + " redirectdynamic session type ttl id")
+              .split(" "));
+
+  private final Path main;
+  private final Deque<OpenFile> files = new ArrayDeque<>();
+  private final StringBuilder sessionLines = new StringBuilder();
+  private Instant newest = Instant.EPOCH;
+  private Instant changed = Instant.EPOCH;
+  private int opened;
+  private long bytes;
+
+  PoundConfigLineReader(Path file) throws FarmConfigException {
+    this.main = file;
+    open(file, file.toString());
+  }
+
+  /**
+   * Returns the next line that is not blank, a comment or an include directive, or null at the end.
+   */
+  @Nullable PoundConfigLine next() throws FarmConfigException {
+    while (!files.isEmpty()) {
+      OpenFile file = files.element();
+      if (file.at >= file.content.length) {
+        files.pop();
+        continue;
+      }
+      PoundConfigLine line = readLine(file);
+      switch (line.lowerCaseDirective()) {
+        case "" -> {}
+        case "include" -> open(resolveIncludePath(line), line.location());
+        case "includedir" -> openDirectory(resolveIncludePath(line), line);
+        default -> {
+          if (SESSION_DIRECTIVES.contains(line.lowerCaseDirective())) {
+            sessionLines.append(line.directive()).append(' ').append(line.rest()).append('\n');
+          }
+          return line;
+        }
+      }
+    }
+    return null;
+  }
+
+  Instant newestModification() {
+    return newest;
+  }
+
+  /**
+   * Returns the latest mtime or ctime of the files read. The ctime reveals a copy that preserved an
+   * old mtime.
+   */
+  Instant newestChange() {
+    return changed;
+  }
+
+  /**
+   * Returns the lines read so far that affect sessions, as one configuration file without includes.
+   */
+  String sessionRelevantText() {
+    return sessionLines.toString();
+  }
+
+  private static PoundConfigLine readLine(OpenFile file) throws FarmConfigException {
+    int from = file.at;
+    int to = from;
+    while (to < file.content.length && file.content[to] != '\n') {
+      to++;
+    }
+    file.at = to + 1;
+    file.line++;
+    // ISO-8859-1 maps each byte to one character, so decoding cannot fail.
+    String text = new String(file.content, from, to - from, StandardCharsets.ISO_8859_1);
+    String place = file.path + ":" + file.line;
+    if (text.length() > MAX_LINE_BYTES) {
+      throw new FarmConfigException(
+          place + ": the line is longer than " + MAX_LINE_BYTES + " bytes");
+    }
+    if (text.indexOf('\0') >= 0) {
+      throw new FarmConfigException(place + ": the line contains a NUL byte");
+    }
+    int cut = text.indexOf('\r');
+    return PoundConfigLine.parse(file.path, file.line, cut < 0 ? text : text.substring(0, cut));
+  }
+
+  private Path resolveIncludePath(PoundConfigLine line) throws FarmConfigException {
+    try {
+      return main.resolveSibling(PoundConfigLine.decodeAsUtf8(line.quotedArgument()));
+    } catch (InvalidPathException e) {
+      throw line.syntaxError(
+          line.directive() + " must be followed by a valid path: " + e.getReason());
+    }
+  }
+
+  private void open(Path file, String from) throws FarmConfigException {
+    if (opened == MAX_FILES || files.size() >= MAX_DEPTH) {
+      throw new FarmConfigException(
+          from + ": too many files are included, or a file includes itself");
+    }
+    opened++;
+    if (Files.exists(file) && !Files.isRegularFile(file)) {
+      throw new FarmConfigException(from + ": " + file + " is not a regular file");
+    }
+    byte[] content;
+    try (InputStream in = Files.newInputStream(file)) {
+      recordFileTimes(file);
+      content = in.readNBytes(MAX_FILE_BYTES + 1);
+      recordFileTimes(
+          file); // The times are read again because the file may have been modified during the
+      // read.
+    } catch (IOException e) {
+      throw new FarmConfigException(from + ": " + file + " cannot be read: " + reason(e));
+    }
+    String problem = findEncodingProblem(content);
+    if (problem != null) {
+      throw new FarmConfigException(from + ": " + file + " " + problem);
+    }
+    bytes += content.length;
+    if (content.length > MAX_FILE_BYTES || bytes > MAX_TOTAL_BYTES) {
+      int limit = content.length > MAX_FILE_BYTES ? MAX_FILE_BYTES : MAX_TOTAL_BYTES;
+      String what =
+          content.length > MAX_FILE_BYTES ? "" : " together with the files read before it";
+      throw new FarmConfigException(
+          from + ": " + file + " is larger than " + limit + " bytes" + what);
+    }
+    files.push(new OpenFile(file, content));
+  }
+
+  /**
+   * Describes an encoding or line ending that Pound cannot read correctly. Returns null if there is
+   * no such problem.
+   */
+  private static @Nullable String findEncodingProblem(byte[] content) {
+    if (startsWith(content, 0xff, 0xfe) || startsWith(content, 0xfe, 0xff)) {
+      return "is encoded in UTF-16, which Pound cannot read; save the file as UTF-8 without a"
+          + " byte-order mark";
+    }
+    if (startsWith(content, 0xef, 0xbb, 0xbf)) {
+      return "begins with a byte-order mark, which prevents Pound from starting; save the file as"
+          + " UTF-8 without one";
+    }
+    int cr = 0;
+    while (cr < content.length && content[cr] != '\r' && content[cr] != '\n') {
+      cr++;
+    }
+    return cr + 1 < content.length && content[cr] == '\r' && !contains(content, '\n')
+        ? "ends its lines with a carriage return only, so Pound reads just the first line; save the"
+            + " file with Unix line endings"
+        : null;
+  }
+
+  private static boolean startsWith(byte[] content, int... with) {
+    boolean same = content.length >= with.length;
+    for (int i = 0; same && i < with.length; i++) {
+      same = (content[i] & 0xff) == with[i];
+    }
+    return same;
+  }
+
+  private static boolean contains(byte[] content, char c) {
+    for (byte each : content) {
+      if (each == c) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private void openDirectory(Path directory, PoundConfigLine line) throws FarmConfigException {
+    List<Path> included = new ArrayList<>();
+    try (DirectoryStream<Path> found = Files.newDirectoryStream(directory)) {
+      recordFileTimes(directory);
+      for (Path file : found) {
+        if (isIncluded(String.valueOf(file.getFileName()))) {
+          included.add(file);
+        }
+        if (included.size() > MAX_DIRECTORY_FILES) {
+          throw line.syntaxError(
+              directory + " contains more than " + MAX_DIRECTORY_FILES + " files to include");
+        }
+      }
+    } catch (IOException | DirectoryIteratorException e) {
+      throw line.syntaxError(directory + " cannot be read: " + reason(e));
+    }
+    // Sort in reverse, because open files form a stack and the last one opened is read first.
+    included.sort(
+        Comparator.comparing(PoundConfigLineReader::nameBytes, Arrays::compareUnsigned).reversed());
+    for (Path file : included) {
+      open(file, line.location());
+    }
+  }
+
+  private static String reason(Exception e) {
+    return e instanceof NoSuchFileException
+        ? "no such file or directory"
+        : e instanceof AccessDeniedException ? "permission denied" : e.toString();
+  }
+
+  private static byte[] nameBytes(Path file) {
+    return String.valueOf(file.getFileName()).getBytes(StandardCharsets.UTF_8);
+  }
+
+  private static boolean isIncluded(String name) {
+    return !name.startsWith(".")
+        && ((name.endsWith(".cfg") && name.length() > 4)
+            || (name.endsWith(".conf") && name.length() > 5));
+  }
+
+  private void recordFileTimes(Path path) throws IOException {
+    Instant modified = Files.getLastModifiedTime(path).toInstant();
+    newest = latest(newest, modified);
+    changed = latest(changed, modified);
+    changed = latest(changed, changeTime(path));
+    recordSymlinkTimes(path.toAbsolutePath(), 0);
+  }
+
+  /**
+   * Includes the ctime of every symbolic link in the path, because changing a link can replace the
+   * configuration.
+   */
+  private void recordSymlinkTimes(Path path, int followed) throws IOException {
+    for (Path part = path; part != null; part = part.getParent()) {
+      if (Files.isSymbolicLink(part) && followed < MAX_LINKS) {
+        changed = latest(changed, changeTime(part, LinkOption.NOFOLLOW_LINKS));
+        recordSymlinkTimes(part.resolveSibling(Files.readSymbolicLink(part)), followed + 1);
+      }
+    }
+  }
+
+  private static Instant changeTime(Path path, LinkOption... options) throws IOException {
+    return ((FileTime) Files.getAttribute(path, "unix:ctime", options)).toInstant();
+  }
+
+  private static Instant latest(Instant one, Instant other) {
+    return one.isAfter(other) ? one : other;
+  }
+
+  private static final class OpenFile {
+    private final Path path;
+    private final byte[] content;
+    private int at;
+    private int line;
+
+    OpenFile(Path path, byte[] content) {
+      this.path = path;
+      this.content = content;
+    }
+  }
+}

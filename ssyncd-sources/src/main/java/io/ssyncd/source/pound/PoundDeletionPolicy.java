@@ -1,0 +1,97 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when to replicate a session deletion that Pound reports. A normal expiry is replicated
+ * immediately, and an early deletion is delayed. If a service loses all its sessions early, none is
+ * deleted, because this balancer probably cannot reach the backends. Not thread-safe.
+ */
+final class PoundDeletionPolicy {
+  /** Allows for rounding, because Pound's timestamps and the clock offset are in whole seconds. */
+  private static final long ROUNDING_MS = 1_000;
+
+  private final PoundLink link;
+  private final PoundPendingDeletions pendingDeletions;
+
+  PoundDeletionPolicy(PoundLink link, PoundPendingDeletions pendingDeletions) {
+    this.link = link;
+    this.pendingDeletions = pendingDeletions;
+  }
+
+  /**
+   * Handles the deletion of a session that was already removed from the {@link Mirror}. Call {@link
+   * #discardIfServiceEmptied} after each batch of deletions.
+   *
+   * @param last the session as Pound last reported it, or null if unknown
+   * @return whether to replicate the deletion now
+   */
+  boolean onDeletion(HttpKey key, @Nullable HttpSession last) {
+    HostClock clock = link.config().clock();
+    boolean expired = last != null && link.farm().isExpired(last, clock);
+    if (!expired && mayHaveExpiredByStep(key, last, clock)) {
+      pendingDeletions.countDiscarded();
+      return false;
+    }
+    long due = clock.steadyMillis() + (expired ? 0 : link.config().deleteHold().toMillis());
+    Long backend = last == null ? null : Long.valueOf(last.backend());
+    return pendingDeletions.add(key, backend, due) && expired;
+  }
+
+  /**
+   * Returns whether forward clock steps may have made Pound expire the session early. Pound reports
+   * that like any other deletion. Such a session stays in the cluster until {@link
+   * PoundExpirySweep} removes it.
+   */
+  private boolean mayHaveExpiredByStep(HttpKey key, @Nullable HttpSession last, HostClock clock) {
+    long ttlMs = link.farm().ttlMs(key);
+    if (last == null) {
+      return clock.wasSetForwardWithin(ttlMs);
+    }
+    long idleMs = clock.clusterMillis() - last.lastAccessMs();
+    long stepMs = clock.forwardStepsWithinMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
+    return stepMs > 0 && idleMs + stepMs + ROUNDING_MS >= ttlMs;
+  }
+
+  /**
+   * Discards the pending deletions of the key's service if that service has lost all its sessions.
+   */
+  void discardIfServiceEmptied(HttpKey key) {
+    Mirror.ServiceId service = Mirror.ServiceId.of(key);
+    if (pendingDeletions.unreportedCount(service) > 0 && wasServiceEmptied(key, service)) {
+      pendingDeletions.discardUnreported(service);
+    }
+  }
+
+  /**
+   * Returns whether the service is empty after a mass deletion: several sessions were deleted, or
+   * the deletions cover every enabled backend. Deleting the only session of a service with several
+   * backends does not count.
+   */
+  private boolean wasServiceEmptied(HttpKey key, Mirror.ServiceId service) {
+    if (link.mirror().size(service) > 0) {
+      return false;
+    }
+    Set<Long> enabled = enabledBackends(key);
+    return pendingDeletions.unreportedCount(service) > 1
+        || (!enabled.isEmpty() && pendingDeletions.affectedBackends(service).containsAll(enabled));
+  }
+
+  private Set<Long> enabledBackends(HttpKey key) {
+    Set<Long> ids = new TreeSet<>();
+    FarmConfig.Service service = link.farm().service(key);
+    if (service != null) {
+      for (int b = 0; b < service.backends().size(); b++) {
+        if (!service.backends().get(b).disabled()) {
+          ids.add((long) b);
+        }
+      }
+    }
+    return ids;
+  }
+}

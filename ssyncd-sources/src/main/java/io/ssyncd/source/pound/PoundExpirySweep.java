@@ -1,0 +1,96 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.SessionRecord;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds replicated sessions that no Pound will delete, because their Pound died or its deletion
+ * event was lost. A session qualifies after its TTL, plus the refresh throttling interval, plus the
+ * grace period in {@link PoundLinkConfig.Expiry}.
+ *
+ * <p>If the service no longer exists or Pound's running configuration is unknown, {@link
+ * FarmFile#fallbackTtlMs} replaces the TTL. With an unknown running configuration, sessions that
+ * Pound still holds do not expire. Without any configuration, nothing expires.
+ */
+final class PoundExpirySweep {
+  /** The maximum number of sessions that one sweep deletes. The rest wait for the next sweep. */
+  static final int MAX_REMOVALS = 10_000;
+
+  private final FarmFile farm;
+  private final Mirror mirror;
+  private final PoundLinkConfig config;
+  private final long nowMs;
+  private int sparedByClockStep;
+
+  PoundExpirySweep(FarmFile farm, Mirror mirror, PoundLinkConfig config) {
+    this.farm = farm;
+    this.mirror = mirror;
+    this.config = config;
+    this.nowMs = config.clock().clusterMillis();
+  }
+
+  /**
+   * Returns how many sessions were kept because a forward clock step may have made them look
+   * expired.
+   */
+  int sparedByClockStep() {
+    return sparedByClockStep;
+  }
+
+  /**
+   * Returns the keys of the expired sessions among {@code records}, at most {@link #MAX_REMOVALS}.
+   */
+  List<HttpKey> outlived(List<SessionRecord> records) {
+    List<HttpKey> keys = new ArrayList<>();
+    for (SessionRecord record : records) {
+      HttpSession session = (HttpSession) record;
+      if (outlived(session) && isStillExpired(session.key())) {
+        keys.add(session.key());
+        if (keys.size() >= MAX_REMOVALS) {
+          break;
+        }
+      }
+    }
+    return keys;
+  }
+
+  /**
+   * Returns false if Pound has reported a more recent use of the session, which may not be
+   * replicated yet.
+   */
+  boolean isStillExpired(HttpKey key) {
+    HttpKey localKey = toPoundKey(key);
+    HttpSession reported = localKey == null ? null : mirror.get(localKey);
+    return reported == null || farm.running() != null && outlived(reported);
+  }
+
+  /**
+   * Converts a replicated key to the key in the local Pound. Returns null if the farm has no
+   * matching service.
+   */
+  @Nullable HttpKey toPoundKey(HttpKey key) {
+    PoundFarm read = farm.running();
+    return read == null ? key : read.positions(key);
+  }
+
+  private boolean outlived(HttpSession session) {
+    long ttl = farm.ttlMs(session.key());
+    if (ttl <= 0) {
+      ttl = farm.fallbackTtlMs();
+    }
+    if (ttl <= 0) {
+      return false;
+    }
+    long life = ttl + config.thinning().intervalMs(ttl) + config.expiry().grace().toMillis();
+    if (session.lastAccessMs() + life >= nowMs) {
+      return false;
+    }
+    boolean spare = config.clock().wasSetForwardWithin(life);
+    sparedByClockStep += spare ? 1 : 0;
+    return !spare;
+  }
+}

@@ -1,0 +1,185 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies Pound's frames to the local copy of its sessions ({@link Mirror}), and notifies the
+ * listener. Confined to the socket reader thread, except for the counters and the dump generation.
+ */
+final class PoundFrameHandler {
+  private final Mirror mirror;
+  private final SentSessions sent;
+  private final ReadBackSchedule readBack = new ReadBackSchedule();
+  private final FarmFile farm;
+  private final HostClock clock;
+  private final PoundTime time;
+  private volatile PoundLinkListener listener = PoundLinkListener.NONE;
+  private volatile Consumer<HttpKey> deletionCallback = key -> {};
+  private final AtomicLong generation = new AtomicLong();
+  private final AtomicLong events = new AtomicLong();
+  private final AtomicLong late = new AtomicLong();
+  private final AtomicLong unexpected = new AtomicLong();
+  private final AtomicLong traffic = new AtomicLong();
+  private final AtomicLong global = new AtomicLong();
+
+  PoundFrameHandler(
+      Mirror mirror, SentSessions sent, FarmFile farm, HostClock clock, PoundTime time) {
+    this.mirror = mirror;
+    this.sent = sent;
+    this.farm = farm;
+    this.clock = clock;
+    this.time = time;
+  }
+
+  /** Sets the single listener for session events, replacing any previous listener. */
+  void setListener(PoundLinkListener callback) {
+    listener = callback;
+  }
+
+  /** Sets the single callback for sessions that Pound has deleted. The callback must not block. */
+  void setDeletionCallback(Consumer<HttpKey> callback) {
+    deletionCallback = callback;
+  }
+
+  /** Notifies the deletion callback that Pound no longer has the session. */
+  void notifyDeleted(HttpKey key) {
+    deletionCallback.accept(key);
+  }
+
+  /**
+   * Returns the generation number for a dump that is about to be requested. Sessions that Pound
+   * reports from now on are tagged with this number.
+   */
+  long nextGeneration() {
+    readBack.onDumpRequested(System.nanoTime());
+    return generation.incrementAndGet();
+  }
+
+  boolean isReadBackDue() {
+    return readBack.isDue(mirror.size(), sent.size(), System.nanoTime());
+  }
+
+  long frameCount() {
+    return events.get();
+  }
+
+  /** Returns the number of session additions and updates that Pound reported outside dumps. */
+  long clientEventCount() {
+    return traffic.get();
+  }
+
+  /**
+   * Returns the number of reported sessions that were ignored because they had already exceeded
+   * their TTL.
+   */
+  long expiredOnArrivalCount() {
+    return late.get();
+  }
+
+  /** Returns the number of received frames of a type that Pound should never send. */
+  long unexpectedFrameCount() {
+    return unexpected.get();
+  }
+
+  /**
+   * Returns the number of events that were ignored because they may belong to a service outside any
+   * listener.
+   */
+  long globalServiceEventCount() {
+    return global.get();
+  }
+
+  /**
+   * Processes one frame from Pound.
+   *
+   * @param activeDump the dump in progress, or null
+   */
+  void onFrame(Frame frame, @Nullable DumpEndDetector activeDump) {
+    events.incrementAndGet();
+    if (frame instanceof Frame.Add add) {
+      onSession(
+          time.toCluster(add.session()),
+          activeDump,
+          activeDump != null ? Origin.DUMP : Origin.EVENT);
+    } else if (frame instanceof Frame.Update update) {
+      onSession(time.toCluster(update.session()), activeDump, Origin.EVENT);
+    } else if (frame instanceof Frame.Delete delete) {
+      onDeletion(delete, activeDump);
+    } else {
+      unexpected.incrementAndGet();
+    }
+  }
+
+  private void onSession(HttpSession session, @Nullable DumpEndDetector activeDump, Origin origin) {
+    if (CanarySession.isCanary(session.key())) {
+      if (activeDump != null) {
+        activeDump.onCanary(session.key());
+      }
+      return;
+    }
+    if (activeDump != null) {
+      activeDump.onSessionFrame();
+    } else {
+      traffic.incrementAndGet();
+    }
+    PoundFarm read = farm.farm();
+    if (read != null && read.mayBelongToGlobalService(session)) {
+      global.incrementAndGet();
+      return;
+    }
+    // Pound dumps its sessions without a lock, so an expired session can arrive after its deletion
+    // event.
+    if (farm.isExpired(session, clock)) {
+      late.incrementAndGet();
+      return;
+    }
+    Mirrored held = mirror.put(session, generation.get());
+    if (held != null) {
+      listener.onSessionReported(held, origin == Origin.DUMP);
+    }
+  }
+
+  private void onDeletion(Frame.Delete frame, @Nullable DumpEndDetector activeDump) {
+    HttpKey key = frame.key();
+    if (activeDump != null) {
+      activeDump.onSessionFrame();
+    }
+    PoundFarm read = farm.farm();
+    if (read != null && read.mayBelongToGlobalService(frame, mirror.get(key))) {
+      return;
+    }
+    if (!CanarySession.isCanary(key)) {
+      Mirrored reported = mirror.remove(key);
+      listener.onSessionDeleted(key, reported);
+      classifyDeletion(reported == null ? null : reported.session(), sent.remove(key));
+      notifyDeleted(key);
+    }
+  }
+
+  /**
+   * Records whether a deletion was early or a normal expiry. An unknown session counts as expired,
+   * because expired sessions are pruned from {@link #sent}.
+   */
+  private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
+    if (isUnexpired(reported) || isUnexpired(written)) {
+      readBack.onSessionDeletedEarly();
+    } else {
+      readBack.onSessionExpired(System.nanoTime());
+    }
+  }
+
+  private boolean isUnexpired(@Nullable HttpSession session) {
+    return session != null && !farm.isExpired(session, clock);
+  }
+
+  /** Whether Pound sent a session as part of a dump or because it changed. */
+  private enum Origin {
+    DUMP,
+    EVENT
+  }
+}

@@ -1,0 +1,242 @@
+package io.ssyncd.source.pound;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.OptionalInt;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+
+/**
+ * Sends frames on a connection to Pound. One thread sends at a time, in writes small enough that
+ * the kernel does not split them. Thread-safe.
+ */
+final class PoundFrameSender {
+  private final PoundLinkConfig config;
+  private final PoundSocket socket;
+  private final int atomicWriteBytes;
+  private final SocketQueue queue;
+  private final ReentrantLock sendLock = new ReentrantLock();
+  private final ByteBuffer controlBuffer = ByteBuffer.allocateDirect(3 * FrameEncoder.MAX_FRAME);
+  private volatile boolean open = true;
+  private volatile boolean stalled;
+  private volatile boolean frameTruncated;
+  private volatile long progressNanos = System.nanoTime();
+
+  /**
+   * Equals {@link #progressNanos} while the last frame sent is a ping. Guarded by {@link
+   * #sendLock}.
+   */
+  private long pingNanos = progressNanos - 1;
+
+  PoundFrameSender(PoundLinkConfig config, PoundSocket socket) throws IOException {
+    this.config = config;
+    this.socket = socket;
+    this.atomicWriteBytes = socket.maxAtomicWriteBytes();
+    this.queue = socket.newSenderQueue();
+  }
+
+  /** Returns the largest write that the kernel does not split. */
+  int atomicWriteBytes() {
+    return atomicWriteBytes;
+  }
+
+  /** Returns when the socket last accepted data, by {@link System#nanoTime()}. */
+  long progressNanos() {
+    return progressNanos;
+  }
+
+  boolean isOpen() {
+    return open;
+  }
+
+  /** Returns whether a send timed out and Pound has not been seen to read anything since. */
+  boolean isStalled() {
+    return stalled;
+  }
+
+  /** Clears the stalled state. Called when Pound has read all sent data. */
+  void clearStalled() {
+    stalled = false;
+  }
+
+  /**
+   * Returns whether a send timed out in the middle of a frame. Nothing more may be sent, because
+   * Pound would read it as the rest of that frame.
+   */
+  boolean isFrameTruncated() {
+    return frameTruncated;
+  }
+
+  /** Stops sending. No data is sent after this method returns. */
+  void close() {
+    open = false;
+    sendLock
+        .lock(); // Taking the lock waits for a write in progress, which returns within the socket
+    // timeout.
+    sendLock.unlock();
+  }
+
+  /**
+   * Sends complete frames, blocking while the socket buffer is full.
+   *
+   * @param frames a direct buffer, which is fully consumed
+   * @throws IOException if the connection closed, or Pound read nothing for {@link
+   *     PoundLinkConfig#answerTimeout}
+   */
+  void send(ByteBuffer frames) throws IOException, InterruptedException {
+    sendLock.lockInterruptibly();
+    try {
+      send(frames, config.answerTimeout(), OnInterrupt.THROW);
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  private void send(ByteBuffer frames, Duration timeout, OnInterrupt onInterrupt)
+      throws IOException, InterruptedException {
+    int from = frames.position();
+    long waitingSince = System.nanoTime();
+    while (frames.hasRemaining()) {
+      boolean begun = frames.position() > from;
+      if (onInterrupt == OnInterrupt.THROW && !begun && Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      if (!open) {
+        throw new IOException(config.socket() + ": the connection to Pound was closed");
+      }
+      if (socket.write(frames) > 0) {
+        waitingSince = System.nanoTime();
+        progressNanos = waitingSince;
+        stalled = false;
+      } else if (System.nanoTime() - waitingSince > timeout.toNanos()) {
+        stalled = true;
+        if (begun) {
+          frameTruncated = true;
+          open = false;
+        }
+        throw new IOException(
+            config.socket() + ": Pound has stopped reading from its session socket");
+      }
+    }
+  }
+
+  /**
+   * Waits until Pound has read all sent data.
+   *
+   * @return false if the kernel does not report the size of the send queue
+   * @throws IOException if the connection closed, or Pound read nothing for {@link
+   *     PoundLinkConfig#answerTimeout}
+   */
+  boolean awaitReceived() throws IOException, InterruptedException {
+    int minUnsent = Integer.MAX_VALUE;
+    long waitingSince = System.nanoTime();
+    while (true) {
+      OptionalInt unsent = unsentBytes();
+      if (unsent.isEmpty()) {
+        return false;
+      }
+      if (unsent.getAsInt() == 0) {
+        return true;
+      }
+      if (unsent.getAsInt() < minUnsent) {
+        minUnsent = unsent.getAsInt();
+        waitingSince = System.nanoTime();
+      } else if (System.nanoTime() - waitingSince > config.answerTimeout().toNanos()) {
+        stalled = true;
+        throw new IOException(
+            config.socket() + ": Pound has stopped reading from its session socket");
+      }
+      TimeUnit.MILLISECONDS.sleep(
+          1); // Poll, because no event signals that the send queue is empty.
+    }
+  }
+
+  private OptionalInt unsentBytes() throws IOException, InterruptedException {
+    sendLock.lockInterruptibly();
+    try {
+      OptionalInt unsent = open ? queue.sendQueueBytes() : OptionalInt.empty();
+      // Check for a hang-up after reading the queue size, because the queue is also empty once
+      // Pound has exited.
+      if (!open || (queue.await(0) & SocketQueue.HUNG_UP) != 0) {
+        throw new IOException(config.socket() + ": the connection to Pound was closed");
+      }
+      return unsent;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /**
+   * Sends up to three frames, which fit into the socket buffer unless Pound is stalled.
+   *
+   * @param encoding writes the frames into the given buffer
+   * @throws IOException if the connection closed, or the socket buffer stayed full for {@link
+   *     PoundLinkConfig#closeTimeout}
+   */
+  void sendControlFrames(Consumer<ByteBuffer> encoding) throws IOException {
+    sendLock.lock();
+    try {
+      encoding.accept(controlBuffer.clear());
+      send(controlBuffer.flip(), config.closeTimeout(), OnInterrupt.CONTINUE);
+    } catch (InterruptedException e) {
+      throw new AssertionError("an uninterruptible send was interrupted", e);
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /**
+   * Sends control frames unless another thread is sending. The reader thread must not wait for the
+   * lock, because the sender may be waiting for Pound while Pound waits for the reader.
+   *
+   * @return false if another thread is sending
+   */
+  boolean trySendControlFrames(Consumer<ByteBuffer> encoding) throws IOException {
+    if (!sendLock.tryLock()) {
+      return false;
+    }
+    try {
+      sendControlFrames(encoding);
+      return true;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /** Sends a ping if nothing was sent within {@code idle}, and returns whether it did. */
+  boolean tryPing(Duration idle) throws IOException {
+    if (!sendLock.tryLock()) {
+      return false;
+    }
+    try {
+      if (System.nanoTime() - progressNanos < idle.toNanos()) {
+        return false;
+      }
+      sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
+      pingNanos = progressNanos;
+      return true;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /** Returns whether the last frame sent is a ping that Pound has not read. */
+  boolean isPingUnread() {
+    if (!sendLock.tryLock()) {
+      return false;
+    }
+    try {
+      return open && pingNanos == progressNanos && queue.sendQueueBytes().orElse(0) > 0;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /** How a send reacts if its thread is interrupted before the first byte is written. */
+  private enum OnInterrupt {
+    THROW,
+    CONTINUE
+  }
+}

@@ -1,0 +1,130 @@
+package io.ssyncd.source.pound;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.OptionalInt;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Disconnects from Pound so that Pound still sends events to the next client. After a failed send,
+ * Pound 2.8a.15 disables its events permanently ({@code send_action}), so it must never send to a
+ * closed connection. The steps are:
+ *
+ * <ol>
+ *   <li>Open a second connection, which stops Pound's events. Pound has accepted it once it has
+ *       read a frame from it.
+ *   <li>Drain the first connection until it is quiet.
+ *   <li>Half-close the first connection and wait for Pound to close its end, so that a new
+ *       connection cannot overtake the close.
+ *   <li>Close the second connection in the same way.
+ * </ol>
+ */
+final class PoundGracefulClose {
+  private static final Logger log = LoggerFactory.getLogger(PoundGracefulClose.class);
+  private static final int TICK_MS = 10;
+
+  private final Path path;
+  private final Peer peer;
+  private final PoundLinkConfig config;
+  private final ByteBuffer scratch;
+
+  /**
+   * @param scratch a direct buffer for discarded input
+   */
+  PoundGracefulClose(Path path, Peer peer, PoundLinkConfig config, ByteBuffer scratch) {
+    this.scratch = scratch;
+    this.path = path;
+    this.peer = peer;
+    this.config = config;
+  }
+
+  /**
+   * Disconnects gracefully, and always closes the socket. Called on the reader thread. Usually
+   * takes about {@link PoundLinkConfig#drainQuiet}, and at most three times {@link
+   * PoundLinkConfig#closeTimeout}.
+   *
+   * @param frameTruncated whether a frame was only partly sent; Pound would then read data from any
+   *     connection as the rest of that frame
+   */
+  void close(PoundSocket first, boolean frameTruncated) {
+    try (first) {
+      if ((first.queue().await(0) & SocketQueue.HUNG_UP) != 0) {
+        return;
+      }
+      if (frameTruncated) {
+        halfCloseAndAwaitEof(first);
+        return;
+      }
+      try (PoundSocket second = PoundSocket.connect(path)) {
+        if (second.peerCredentials().getPid() == peer.process().pid()) {
+          stopEventsOnFirstConnection(first, second);
+          halfCloseAndAwaitEof(first);
+          halfCloseAndAwaitEof(second);
+          return;
+        }
+      }
+      halfCloseAndAwaitEof(first);
+    } catch (IOException e) {
+      log.info(
+          "Farm {}: the connection to Pound was not closed cleanly: {}",
+          config.farm(),
+          e.getMessage());
+    }
+  }
+
+  private void stopEventsOnFirstConnection(PoundSocket first, PoundSocket second)
+      throws IOException {
+    ByteBuffer marker = ByteBuffer.allocateDirect(FrameEncoder.MAX_FRAME);
+    FrameEncoder.marker(config.farm(), marker);
+    marker.flip();
+    if (second.write(marker) == 0) {
+      return; // A Pound that is not reading is not sending either, so there is nothing to drain.
+    }
+    long deadline = System.nanoTime() + config.closeTimeout().toNanos();
+    long quietSince = 0;
+    while (System.nanoTime() < deadline) {
+      int bytesOnFirst = drain(first, TICK_MS);
+      int bytesOnSecond = drain(second, 0);
+      if (bytesOnFirst < 0 || bytesOnSecond < 0) {
+        return; // Pound has closed the connection or exited.
+      }
+      OptionalInt unsent = second.queue().sendQueueBytes();
+      long now = System.nanoTime();
+      if (bytesOnFirst + bytesOnSecond > 0 || (unsent.isPresent() && unsent.getAsInt() != 0)) {
+        quietSince = 0;
+      } else if (quietSince == 0) {
+        quietSince = now;
+      } else if (now - quietSince >= config.drainQuiet().toNanos()) {
+        return;
+      }
+    }
+  }
+
+  /** Shuts down the socket's output, and waits for Pound to close its end. */
+  private void halfCloseAndAwaitEof(PoundSocket socket) throws IOException {
+    socket.shutdownOutput();
+    long deadline = System.nanoTime() + config.closeTimeout().toNanos();
+    while (System.nanoTime() < deadline) {
+      if (drain(socket, TICK_MS) < 0) {
+        return;
+      }
+    }
+    log.info(
+        "Farm {}: Pound did not close its end of the session socket before the timeout.",
+        config.farm());
+  }
+
+  /**
+   * Reads and discards available input. Returns the number of bytes, or -1 at the end of the
+   * stream.
+   */
+  private int drain(PoundSocket socket, int waitMs) throws IOException {
+    if (socket.queue().await(waitMs) == 0) {
+      return 0;
+    }
+    scratch.clear();
+    return socket.read(scratch);
+  }
+}

@@ -1,0 +1,77 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.table.TableView;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Converts Pound's session keys to replicated keys. Replicated keys normally use labels (stable
+ * IDs). They use pound.cfg positions while a member runs the first release, or if the farm's
+ * configuration is unknown.
+ */
+sealed interface PoundKeyScheme {
+  /**
+   * Returns the replicated key for a key from Pound, or empty if the farm has no matching service.
+   */
+  Optional<HttpKey> toReplicatedKey(HttpKey positions);
+
+  /**
+   * Returns the replicated form of a session from Pound, or empty if the farm has no matching
+   * service or backend.
+   */
+  Optional<HttpSession> toReplicatedSession(HttpSession reported);
+
+  /**
+   * Returns the replicated session for a key from Pound, converted to pound.cfg positions, or null
+   * if there is none.
+   */
+  @Nullable HttpSession findReplicated(TableView table, HttpKey positions);
+
+  /** Replicates sessions unchanged, with Pound's positional IDs. */
+  record Positions() implements PoundKeyScheme {
+    @Override
+    public Optional<HttpKey> toReplicatedKey(HttpKey positions) {
+      return Optional.of(positions);
+    }
+
+    @Override
+    public Optional<HttpSession> toReplicatedSession(HttpSession reported) {
+      return Optional.of(reported);
+    }
+
+    @Override
+    public @Nullable HttpSession findReplicated(TableView table, HttpKey positions) {
+      return (HttpSession) table.get(positions);
+    }
+  }
+
+  /** Replicates sessions with labels (stable IDs) derived from Pound's running configuration. */
+  record Labels(PoundFarm farm) implements PoundKeyScheme {
+    @Override
+    public Optional<HttpKey> toReplicatedKey(HttpKey positions) {
+      return farm.labelled(positions);
+    }
+
+    @Override
+    public Optional<HttpSession> toReplicatedSession(HttpSession reported) {
+      return farm.labelled(reported);
+    }
+
+    @Override
+    public @Nullable HttpSession findReplicated(TableView table, HttpKey positions) {
+      HttpSession replicated = (HttpSession) farm.labelled(positions).map(table::get).orElse(null);
+      if (replicated == null) {
+        // Fall back to a session that was stored by position before the cluster supported labels.
+        HttpSession old = (HttpSession) table.get(positions);
+        return old == null ? null : farm.place(old).session();
+      }
+      HttpSession placed = farm.place(replicated).session();
+      return placed != null
+          ? placed
+          : new HttpSession(
+              positions, HttpKey.MAX_ID, replicated.address(), replicated.lastAccessMs());
+    }
+  }
+}

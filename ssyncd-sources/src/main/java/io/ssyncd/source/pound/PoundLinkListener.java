@@ -1,0 +1,38 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Receives the events of a connection to Pound. All methods except {@link #onDumpComplete} run on
+ * the socket reader thread. They must not block, because Pound's HTTP traffic stalls while the
+ * socket is not read.
+ */
+interface PoundLinkListener {
+  /** A listener that ignores all events. */
+  PoundLinkListener NONE = new PoundLinkListener() {};
+
+  /** Called after connecting to a Pound process, before its first dump arrives. */
+  default void onConnected(PeerProcess process) {}
+
+  /**
+   * Called when Pound reports a session, after the {@link Mirror} was updated.
+   *
+   * @param dumping whether the session may be part of a dump instead of a live event
+   */
+  default void onSessionReported(Mirrored session, boolean dumping) {}
+
+  /**
+   * Called when Pound reports a deletion, after the session was removed from the {@link Mirror}.
+   */
+  default void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {}
+
+  /**
+   * Called on the link's executor when a dump is complete.
+   *
+   * @param absent the sessions that this Pound process held earlier but no longer has; they were
+   *     removed from the {@link Mirror}
+   */
+  default void onDumpComplete(Dump dump, List<Mirrored> absent) {}
+}

@@ -1,0 +1,152 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.source.pound.PoundState.Part;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The listeners, services and backends that operators disabled or enabled with {@code poundctl},
+ * relative to pound.cfg. They are identified by labels (stable IDs), so that another member can
+ * apply the same overrides to its Pound. Immutable.
+ */
+final class PoundOverrides {
+  /** The maximum number of overrides that are replicated. */
+  static final int MAX_CHANGES = 64;
+
+  private static final int CHANGE_BYTES = 13;
+
+  private final Map<Label, Boolean> changes;
+  private final boolean complete;
+
+  /** Identifies a listener, service or backend by stable IDs. Levels that do not apply are 0. */
+  private record Label(long listener, long service, long backend) {}
+
+  private PoundOverrides(Map<Label, Boolean> changes, boolean complete) {
+    this.changes = changes;
+    this.complete = complete;
+  }
+
+  private static PoundOverrides complete(Map<Label, Boolean> changes) {
+    return new PoundOverrides(changes, /* complete= */ true);
+  }
+
+  /** Returns false if some overrides were omitted because of {@link #MAX_CHANGES}. */
+  boolean isComplete() {
+    return complete;
+  }
+
+  /** Computes the differences between Pound's current disabled flags and its pound.cfg. */
+  static PoundOverrides of(PoundFarm farm, Map<Part, Boolean> state) {
+    Map<Label, Boolean> changes = new LinkedHashMap<>();
+    state.forEach(
+        (component, disabled) -> {
+          Label label = labelOf(farm, component);
+          if (label != null && disabled != farm.isDisabled(component)) {
+            changes.put(label, disabled);
+          }
+        });
+    boolean complete = changes.size() <= MAX_CHANGES;
+    changes.keySet().retainAll(changes.keySet().stream().limit(MAX_CHANGES).toList());
+    return new PoundOverrides(changes, complete);
+  }
+
+  /**
+   * Returns the stable ID of a listener, service or backend, or null if it is ambiguous or not in
+   * the farm.
+   */
+  private static @Nullable Label labelOf(PoundFarm farm, Part component) {
+    if (component.listener() >= farm.config().listeners().size()) {
+      return null;
+    }
+    long port = farm.portLabel(component.listener());
+    if (component.service() < 0) {
+      return farm.hasSingleListenerOn(port) ? new Label(port, 0, 0) : null;
+    }
+    FarmLabels.LabelledService service = farm.serviceAt(component.listener(), component.service());
+    if (service == null) {
+      return null;
+    }
+    if (component.backend() < 0) {
+      return new Label(port, service.label, 0);
+    }
+    if (component.backend() >= service.backendLabels.length) {
+      return null;
+    }
+    long backend = service.backendLabels[component.backend()];
+    long equal =
+        Arrays.stream(service.backendLabels, 0, component.backend())
+            .filter(before -> before == backend)
+            .count();
+    return new Label(port, service.label, (backend + equal) & HttpKey.MAX_ID);
+  }
+
+  /**
+   * Returns the listeners, services and backends to disable (true) or enable (false) so that a
+   * Pound matches these overrides.
+   */
+  Map<Part, Boolean> requiredChanges(PoundFarm farm, Map<Part, Boolean> state) {
+    Map<Part, Boolean> due = new LinkedHashMap<>();
+    state.forEach(
+        (component, disabled) -> {
+          Label label = labelOf(farm, component);
+          if (label == null) {
+            return;
+          }
+          Boolean changed = changes.get(label);
+          boolean wanted = changed == null ? farm.isDisabled(component) : changed;
+          if (wanted != disabled) {
+            due.put(component, wanted);
+          }
+        });
+    return due;
+  }
+
+  /** Encodes the overrides for member status messages and for storage on disk. */
+  Bytes encode() {
+    ByteBuffer to = ByteBuffer.allocate(changes.size() * CHANGE_BYTES);
+    changes.forEach(
+        (label, disabled) ->
+            to.putInt((int) label.listener())
+                .putInt((int) label.service())
+                .putInt((int) label.backend())
+                .put((byte) (disabled ? 1 : 0)));
+    return Bytes.of(to.array());
+  }
+
+  /** Decodes the output of {@link #encode}. An incomplete trailing entry is ignored. */
+  static PoundOverrides decode(Bytes bytes) {
+    ByteBuffer from = ByteBuffer.wrap(bytes.toArray());
+    Map<Label, Boolean> changes = new HashMap<>();
+    while (from.remaining() >= CHANGE_BYTES && changes.size() < MAX_CHANGES) {
+      Label label =
+          new Label(
+              from.getInt() & HttpKey.MAX_ID,
+              from.getInt() & HttpKey.MAX_ID,
+              from.getInt() & HttpKey.MAX_ID);
+      changes.put(label, from.get() != 0);
+    }
+    return complete(changes);
+  }
+
+  /**
+   * Returns the poundctl arguments that disable or enable a listener, service or backend, without
+   * the socket option.
+   */
+  static List<String> poundctlArguments(Part component, boolean disable) {
+    String listener = Integer.toString(component.listener());
+    if (component.service() < 0) {
+      return List.of(disable ? "-l" : "-L", listener);
+    }
+    String service = Integer.toString(component.service());
+    return component.backend() < 0
+        ? List.of(disable ? "-s" : "-S", listener, service)
+        : List.of(disable ? "-b" : "-B", listener, service, Integer.toString(component.backend()));
+  }
+}

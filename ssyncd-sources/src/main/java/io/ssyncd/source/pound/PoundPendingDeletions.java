@@ -1,0 +1,212 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds session deletions from Pound until they are committed. A balancer that cannot reach its
+ * backends deletes all their sessions, often just before a failover. An early deletion is therefore
+ * delayed, and is discarded if the session reappears or its service loses all sessions.
+ *
+ * <p>A reported deletion stays here until it is committed, so that it can be reported again if it
+ * was lost. Deletions beyond the capacity are only counted, and the leader expires those sessions
+ * later.
+ *
+ * <p>Not thread-safe.
+ */
+final class PoundPendingDeletions {
+  private final int capacity;
+  private final Map<HttpKey, PendingDeletion> pending = new LinkedHashMap<>();
+  private final Map<Mirror.ServiceId, Set<Long>> backends = new HashMap<>();
+  private final Map<Mirror.ServiceId, Integer> unreportedByService = new HashMap<>();
+  private long overflows;
+  private long cancelledCount;
+  private long discardedCount;
+
+  private static final class PendingDeletion {
+    final long dueMs;
+    boolean reported;
+
+    PendingDeletion(long dueMs) {
+      this.dueMs = dueMs;
+    }
+  }
+
+  PoundPendingDeletions(int capacity) {
+    this.capacity = capacity;
+  }
+
+  /** Returns the number of pending deletions, including those already reported to the cluster. */
+  int size() {
+    return pending.size();
+  }
+
+  /** Returns how many deletions were ignored because the capacity was reached. */
+  long overflows() {
+    return overflows;
+  }
+
+  /** Returns how many deletions were cancelled because the session reappeared. */
+  long cancelledCount() {
+    return cancelledCount;
+  }
+
+  /**
+   * Returns how many deletions were discarded because a service lost all its sessions or the clock
+   * stepped.
+   */
+  long discardedCount() {
+    return discardedCount;
+  }
+
+  /**
+   * Adds a pending deletion.
+   *
+   * @param backend the session's backend, or null if unknown
+   * @param dueMs when to report the deletion, by the monotonic clock
+   * @return false if the capacity is reached
+   */
+  boolean add(HttpKey key, @Nullable Long backend, long dueMs) {
+    if (pending.containsKey(key)) {
+      return true;
+    }
+    if (pending.size() >= capacity) {
+      overflows++;
+      return false;
+    }
+    pending.put(key, new PendingDeletion(dueMs));
+    Mirror.ServiceId service = Mirror.ServiceId.of(key);
+    unreportedByService.merge(service, 1, Integer::sum);
+    if (backend != null) {
+      backends.computeIfAbsent(service, s -> new TreeSet<>()).add(backend);
+    }
+    return true;
+  }
+
+  /** Counts a deletion that was discarded without being queued. */
+  void countDiscarded() {
+    discardedCount++;
+  }
+
+  /**
+   * Returns whether a deletion of the session is pending, even if already reported to the cluster.
+   */
+  boolean contains(HttpKey key) {
+    return pending.containsKey(key);
+  }
+
+  /** Returns whether the session's pending deletion was reported to the cluster. */
+  boolean isReported(HttpKey key) {
+    PendingDeletion entry = pending.get(key);
+    return entry != null && entry.reported;
+  }
+
+  /** Cancels the pending deletion of a session that has reappeared. */
+  void cancel(HttpKey key) {
+    PendingDeletion gone = pending.remove(key);
+    if (gone != null && !gone.reported) {
+      cancelledCount++;
+      decrementUnreported(Mirror.ServiceId.of(key));
+    }
+  }
+
+  /** Returns the number of the service's deletions that are not yet reported to the cluster. */
+  int unreportedCount(Mirror.ServiceId service) {
+    return unreportedByService.getOrDefault(service, 0);
+  }
+
+  /**
+   * Returns the backends of the service's deleted sessions. The set is reset when the service has
+   * no unreported deletions left.
+   */
+  Set<Long> affectedBackends(Mirror.ServiceId service) {
+    return backends.getOrDefault(service, Set.of());
+  }
+
+  /** Discards the service's unreported deletions, so that those sessions stay in the cluster. */
+  void discardUnreported(Mirror.ServiceId service) {
+    int before = pending.size();
+    pending
+        .entrySet()
+        .removeIf(e -> !e.getValue().reported && Mirror.ServiceId.of(e.getKey()).equals(service));
+    discardedCount += before - pending.size();
+    unreportedByService.remove(service);
+    backends.remove(service);
+  }
+
+  /** Returns the keys of the unreported deletions whose delay has elapsed. */
+  List<HttpKey> dueKeys(long nowMs) {
+    List<HttpKey> due = new ArrayList<>();
+    pending.forEach(
+        (key, entry) -> {
+          if (!entry.reported && entry.dueMs <= nowMs) {
+            due.add(key);
+          }
+        });
+    return due;
+  }
+
+  /** Records that the deletion was submitted to the ingest queue. */
+  void markReported(HttpKey key) {
+    PendingDeletion entry = pending.get(key);
+    if (entry != null && !entry.reported) {
+      entry.reported = true;
+      decrementUnreported(Mirror.ServiceId.of(key));
+    }
+  }
+
+  /**
+   * Marks all reported deletions for resubmission, because the ingest queue may have dropped them.
+   */
+  void markAllUnreported() {
+    pending.forEach(
+        (key, entry) -> {
+          if (entry.reported) {
+            entry.reported = false;
+            unreportedByService.merge(Mirror.ServiceId.of(key), 1, Integer::sum);
+          }
+        });
+  }
+
+  /** Returns the keys of the deletions that were reported, but are not known to be committed. */
+  List<HttpKey> unconfirmedKeys() {
+    List<HttpKey> reported = new ArrayList<>();
+    pending.forEach(
+        (key, entry) -> {
+          if (entry.reported) {
+            reported.add(key);
+          }
+        });
+    return reported;
+  }
+
+  /** Removes a reported deletion once the session is gone from the replicated state. */
+  void markCommitted(HttpKey key) {
+    PendingDeletion entry = pending.get(key);
+    if (entry != null && entry.reported) {
+      pending.remove(key);
+    }
+  }
+
+  /** Discards all pending deletions. Called when this member loses leadership or the VIP. */
+  void clear() {
+    pending.clear();
+    unreportedByService.clear();
+    backends.clear();
+  }
+
+  private void decrementUnreported(Mirror.ServiceId service) {
+    unreportedByService.merge(service, -1, Integer::sum);
+    if (unreportedByService.getOrDefault(service, 0) <= 0) {
+      unreportedByService.remove(service);
+      backends.remove(service);
+    }
+  }
+}

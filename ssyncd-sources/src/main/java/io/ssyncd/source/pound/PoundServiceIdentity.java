@@ -1,0 +1,93 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.source.pound.FarmConfig.Backend;
+import io.ssyncd.source.pound.FarmConfig.BackendKind;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * The properties that identify a Pound service across hosts.
+ *
+ * @param listener the index of the service's listener
+ * @param port the listener's port
+ * @param address the listener's address
+ * @param service the index of the service within its listener
+ * @param name the name in pound.cfg, or empty if it has none
+ * @param disabled whether pound.cfg marks the service as disabled
+ * @param requests the configuration lines that select the service's requests
+ * @param backends the identity of each backend
+ */
+record PoundServiceIdentity(
+    int listener,
+    int port,
+    String address,
+    int service,
+    String name,
+    boolean disabled,
+    String requests,
+    List<String> backends) {
+  PoundServiceIdentity {
+    backends = List.copyOf(backends);
+  }
+
+  /**
+   * A string that can be hashed into a service's label.
+   *
+   * @param yieldsToUnnamedService whether an unnamed service with the same string takes precedence
+   *     over this service
+   */
+  record LabelCandidate(String text, boolean yieldsToUnnamedService) {
+    static LabelCandidate nonYielding(String text) {
+      return new LabelCandidate(text, /* yieldsToUnnamedService= */ false);
+    }
+  }
+
+  /**
+   * Returns the address, name and request rules combined. Only indistinguishable services have the
+   * same value.
+   */
+  String combinedIdentity() {
+    return address + "|" + name + "|" + requests;
+  }
+
+  /**
+   * Returns the strings that can identify this service, in order of preference. Another service on
+   * the same port may have some of the same strings. Their hashes are stored in replicated records,
+   * so the format must never change.
+   *
+   * @param number the 1-based position of this service among those on its port with the same {@link
+   *     #combinedIdentity} value
+   */
+  List<LabelCandidate> labelCandidates(int number) {
+    List<LabelCandidate> texts = new ArrayList<>();
+    if (!name.isEmpty()) {
+      texts.add(LabelCandidate.nonYielding("name " + name));
+    }
+    texts.add(new LabelCandidate("requests " + requests, !name.isEmpty()));
+    texts.add(LabelCandidate.nonYielding("all " + combinedIdentity()));
+    texts.add(LabelCandidate.nonYielding(number + " " + combinedIdentity()));
+    return texts;
+  }
+
+  /**
+   * Returns the string that identifies a backend: its address and port, or the configuration line
+   * for a redirect.
+   *
+   * @param line the configuration line, used only for a redirect
+   */
+  static String backendIdentity(Backend backend, String line) {
+    if (backend.kind() == BackendKind.REDIRECT) {
+      return line + ":0";
+    }
+    String address =
+        BackendAddress.parse(backend.address())
+            .map(InetAddress::getHostAddress)
+            .orElse(
+                backend.kind() == BackendKind.NAMED
+                    ? backend.address().toLowerCase(Locale.ROOT)
+                    : backend.address());
+    return address + ":" + backend.port();
+  }
+}

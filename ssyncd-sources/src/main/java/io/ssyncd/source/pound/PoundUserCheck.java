@@ -1,0 +1,46 @@
+package io.ssyncd.source.pound;
+
+import java.util.Optional;
+import jnr.posix.POSIX;
+import jnr.posix.POSIXFactory;
+import jnr.posix.Passwd;
+
+/**
+ * Decides which users may run the process behind a Pound socket, because any user can create such a
+ * socket in {@code /tmp}. Root and the configured user are allowed. If no user is configured, the
+ * daemon's own user and the user in pound.cfg are allowed.
+ */
+final class PoundUserCheck {
+  private static final POSIX POSIX = POSIXFactory.getPOSIX();
+
+  private final Optional<String> user;
+  private final FarmFile farm;
+
+  PoundUserCheck(Optional<String> user, FarmFile farm) {
+    this.user = user;
+    this.farm = farm;
+  }
+
+  /**
+   * Returns whether the user ID is trusted. Queries the user database on each call, because users
+   * can be created while the daemon runs.
+   */
+  boolean allows(int uid) {
+    return uid == 0
+        || expectedUser().filter(name -> isUidOf(uid, name)).isPresent()
+        || (user.isEmpty() && uid == POSIX.getuid());
+  }
+
+  private Optional<String> expectedUser() {
+    return user.or(farm::user);
+  }
+
+  private static boolean isUidOf(int uid, String name) {
+    Passwd entry = POSIX.getpwnam(name);
+    return entry != null && uid == (int) entry.getUID();
+  }
+
+  String describeAllowedUsers() {
+    return expectedUser().map(name -> "root or " + name).orElse("root or ssyncd's own user");
+  }
+}

@@ -1,0 +1,358 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.Intake;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
+import java.util.Collection;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Publishes Pound's session changes to the ingest queue, one at a time. It tracks whether
+ * publishing is allowed, throttles last-access updates and delays deletions. Not thread-safe;
+ * guarded by the lock of {@link PoundSource}.
+ */
+final class SessionChangePublisher {
+  private static final Logger log = LoggerFactory.getLogger(SessionChangePublisher.class);
+
+  /** The publisher's lifecycle state. */
+  enum State {
+    /** Ingest is stopped, and nothing is published. */
+    STOPPED,
+    /** The publisher is waiting for a dump of Pound's sessions. */
+    WAITING,
+    /** Each session change is published. */
+    REPORTING,
+    /** The ingest queue was full. Nothing is published until it has space again. */
+    OVERFLOWED,
+    /** Pound was restarted. Nothing is published until ingest is started again. */
+    REPLACED
+  }
+
+  private final PoundLink link;
+  private final PoundLinkConfig config;
+  private final PoundPendingDeletions delayedDeletes;
+  private final PoundDeletionPolicy deletes;
+  private @Nullable Intake intake;
+  private @Nullable Intake lastIntake;
+  private boolean skippingExistingSessions;
+  private State state = State.STOPPED;
+  private PoundKeyScheme naming = new PoundKeyScheme.Positions();
+  private long runId;
+  private long publishedCount;
+  private long throttledCount;
+  private long overflows;
+  private long expired;
+  private long notAdopted;
+  private long unknownServiceCount;
+
+  SessionChangePublisher(PoundLink link) {
+    this.link = link;
+    this.config = link.config();
+    this.delayedDeletes = new PoundPendingDeletions(config.maxSessions());
+    this.deletes = new PoundDeletionPolicy(link, delayedDeletes);
+  }
+
+  /**
+   * Restarts publishing, or stops it if {@code to} is null. A new intake means that this member has
+   * just become leader, so the {@code http.adopt} policy applies to Pound's existing sessions.
+   */
+  void reset(@Nullable Intake to) {
+    runId++;
+    if (to != null && to != lastIntake) {
+      skippingExistingSessions = config.adopt() == Adopt.NEVER;
+      notAdopted = 0;
+      lastIntake = to;
+    }
+    intake = to;
+    state = to == null ? State.STOPPED : State.WAITING;
+    delayedDeletes.clear();
+  }
+
+  /** Suspends publishing because Pound was restarted. */
+  void onPoundRestarted() {
+    state = State.REPLACED;
+    delayedDeletes.clear();
+  }
+
+  /**
+   * Called when the ingest queue has space again. Earlier changes may have been lost, so
+   * uncommitted deletions are scheduled again.
+   */
+  void onCapacityAvailable() {
+    if (state == State.OVERFLOWED) {
+      state = State.WAITING;
+    }
+    delayedDeletes.markAllUnreported();
+  }
+
+  /**
+   * Starts publishing changes with the given key format, so that a comparison with the replicated
+   * state may begin.
+   *
+   * @return the ID of the current run, or null if publishing is not allowed in the current state
+   */
+  @Nullable Long reporting(PoundKeyScheme by) {
+    if (state != State.WAITING && state != State.REPORTING) {
+      return null;
+    }
+    naming = by;
+    state = State.REPORTING;
+    return runId;
+  }
+
+  /** Returns the key format of published sessions: labels or positions. */
+  PoundKeyScheme naming() {
+    return naming;
+  }
+
+  /** Returns whether the run with the given ID is still current and is publishing changes. */
+  boolean reporting(long sinceRun) {
+    return runId == sinceRun && state == State.REPORTING;
+  }
+
+  State state() {
+    return state;
+  }
+
+  @Nullable Intake intake() {
+    return intake;
+  }
+
+  PoundPendingDeletions delayedDeletes() {
+    return delayedDeletes;
+  }
+
+  /**
+   * Publishes a local session if it is newer than the replicated one. Two kinds of session are
+   * published only after their next change: those skipped because of {@code http.adopt = never},
+   * and those that an operator removed from the cluster but that Pound cannot delete.
+   *
+   * @param leftover see {@link io.ssyncd.table.TableView#isLeftover}
+   */
+  void compare(Mirrored session, @Nullable HttpSession known, boolean leftover) {
+    HttpSession now = session.session();
+    if (leftover) {
+      session.setNotAdopted(now);
+    }
+    boolean newer = known == null || now.lastAccessMs() > known.lastAccessMs();
+    if (!newer) {
+      session.setLastReplicated(known);
+    } else if (!link.farm().isExpired(now, config.clock())) {
+      adopt(session, known);
+    }
+  }
+
+  private void adopt(Mirrored session, @Nullable HttpSession known) {
+    if (skippingExistingSessions) {
+      session.setNotAdopted(session.session());
+      notAdopted++;
+    }
+    if (session.session().equals(session.notAdopted())) {
+      session.setLastReplicated(known);
+    } else {
+      put(session);
+    }
+  }
+
+  /** Called after all of Pound's sessions have been compared with the replicated state. */
+  void onComparisonComplete() {
+    if (skippingExistingSessions && notAdopted > 0) {
+      log.warn(
+          "Farm {}: Pound already had {} sessions when this member became leader. Because"
+              + " http.adopt = never, each is replicated only when its client sends another"
+              + " request.",
+          config.farm(),
+          notAdopted);
+    }
+    skippingExistingSessions = false;
+  }
+
+  /**
+   * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
+   * member became leader.
+   */
+  long notAdopted() {
+    return intake == null ? 0 : notAdopted;
+  }
+
+  /** Counts Pound's reports of sessions that match no service in its configuration. */
+  long unknownServiceCount() {
+    return unknownServiceCount;
+  }
+
+  /**
+   * Handles a session that Pound reported.
+   *
+   * @return false if the session is deferred to the next full comparison, which does not happen if
+   *     leadership is lost first
+   */
+  boolean onSessionReported(Mirrored session, boolean dumping) {
+    delayedDeletes.cancel(session.session().key());
+    if (state != State.REPORTING) {
+      return state == State.OVERFLOWED;
+    }
+    // A dumped session that was never published may be older than the replicated one. The
+    // comparison after the dump decides.
+    if (dumping && session.lastReplicated() == null) {
+      return false;
+    }
+    if (shouldPublish(session, dumping)) {
+      put(session);
+    } else {
+      throttledCount++;
+    }
+    return true;
+  }
+
+  private boolean shouldPublish(Mirrored session, boolean dumping) {
+    HttpSession before = session.lastReplicated();
+    HttpSession now = session.session();
+    if (before == null) {
+      return true;
+    }
+    long moved = now.lastAccessMs() - before.lastAccessMs();
+    if (before.backend() != now.backend()) {
+      // Timestamps have one-second resolution. A dumped session with a different backend counts as
+      // a change only if its timestamp is strictly newer.
+      return !dumping || moved > 0;
+    }
+    long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
+    // Publish a live event even if its timestamp went backwards, because the previous timestamp may
+    // come from a clock that was ahead.
+    return moved >= interval || !dumping && moved <= -interval;
+  }
+
+  /** Handles Pound's report that it deleted a session. */
+  void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {
+    if (deleteOrDelay(key, last)) {
+      deletes.discardIfServiceEmptied(key);
+    }
+  }
+
+  /** Handles sessions that a dump showed to be no longer in Pound. */
+  void onSessionsMissing(Collection<Mirrored> sessions) {
+    List<Mirrored> early =
+        sessions.stream()
+            .filter(session -> deleteOrDelay(session.session().key(), session))
+            .toList();
+    early.forEach(session -> deletes.discardIfServiceEmptied(session.session().key()));
+  }
+
+  /**
+   * Publishes, delays or ignores the deletion of a session. Returns true if the deletion was
+   * delayed.
+   */
+  private boolean deleteOrDelay(HttpKey key, @Nullable Mirrored last) {
+    if (intake == null || state == State.REPLACED || link.mirror().contains(key)) {
+      return false;
+    }
+    if (deletes.onDeletion(key, last == null ? null : last.session())) {
+      delete(key);
+      return false;
+    }
+    return true;
+  }
+
+  /** Publishes the delayed deletions that are now due. */
+  void publishDueDeletes() {
+    delayedDeletes.dueKeys(config.clock().steadyMillis()).forEach(this::delete);
+  }
+
+  /**
+   * Proposes the deletion of an expired session, unless a delayed deletion is already pending for
+   * it.
+   *
+   * @param local the session's key in the local Pound, or null if the local Pound has no matching
+   *     service
+   */
+  void expire(HttpKey replicated, @Nullable HttpKey local) {
+    if (local == null || !delayedDeletes.contains(local)) {
+      expired++;
+      offer(new Mutation.Delete(replicated));
+    }
+  }
+
+  /**
+   * Moves a replicated session to a new key. An update or deletion that was published but is not
+   * yet committed takes precedence; a deletion that is still delayed does not.
+   *
+   * @param local the session with the indexes that the local Pound uses
+   * @param alreadyReplicated whether the replicated state already has an equally recent or newer
+   *     session under the new key
+   * @return false if the ingest queue is full
+   */
+  boolean move(HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated) {
+    Mirrored mirrored = link.mirror().find(local.key());
+    HttpSession publishedCount = mirrored == null ? null : mirrored.lastReplicated();
+    HttpSession newest =
+        publishedCount != null && isNewer(publishedCount, local)
+            ? naming.toReplicatedSession(publishedCount).orElse(to)
+            : to;
+    boolean done = alreadyReplicated || delayedDeletes.isReported(local.key());
+    return (done || offer(new Mutation.Put(newest))) && offer(new Mutation.Delete(from.key()));
+  }
+
+  private static boolean isNewer(HttpSession publishedCount, HttpSession local) {
+    long ahead = publishedCount.lastAccessMs() - local.lastAccessMs();
+    return ahead > 0 || ahead == 0 && publishedCount.backend() != local.backend();
+  }
+
+  private void put(Mirrored session) {
+    HttpSession now = session.session();
+    HttpSession named = naming.toReplicatedSession(link.time().notInFuture(now)).orElse(null);
+    if (named == null) {
+      unknownServiceCount++; // The session's service or backend is not in pound.cfg.
+    } else if (offer(new Mutation.Put(named))) {
+      session.setLastReplicated(now);
+    }
+  }
+
+  private void delete(HttpKey key) {
+    if (state != State.REPORTING) {
+      return;
+    }
+    if (link.mirror().contains(key)) {
+      delayedDeletes.cancel(key);
+    } else {
+      naming
+          .toReplicatedKey(key)
+          .filter(named -> offer(new Mutation.Delete(named)))
+          .ifPresentOrElse(
+              named -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
+    }
+  }
+
+  private boolean offer(Mutation mutation) {
+    if (intake == null) {
+      return false;
+    }
+    if (intake.offer(mutation)) {
+      publishedCount++;
+      return true;
+    }
+    overflows++;
+    state = State.OVERFLOWED;
+    log.warn(
+        "Farm {}: the queue of session changes waiting for the Raft log is full. A full resync will"
+            + " follow when the queue drains.",
+        config.farm());
+    return false;
+  }
+
+  SourceCounters counters() {
+    return new SourceCounters(
+        publishedCount,
+        throttledCount,
+        overflows,
+        expired,
+        delayedDeletes.size(),
+        config.maxSessions(),
+        delayedDeletes.overflows(),
+        delayedDeletes.cancelledCount(),
+        delayedDeletes.discardedCount());
+  }
+}

@@ -1,0 +1,101 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.polled.RecentlyCreatedRecords;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes the session changes that clients cause in a standby's Pound. Every live event comes
+ * from a client, because Pound sends no events for sessions that ssyncd writes. A dumped session
+ * comes from a client if it differs both from Pound's last report and from what ssyncd wrote; Pound
+ * then dropped its event during a write. Guarded by the lock of {@link PoundSource}.
+ */
+final class StandbySessionPublisher {
+  private final PoundLink link;
+  private final StandbyIntake intake;
+  private final long sinceMs;
+  private final RecentlyCreatedRecords created;
+  private PoundKeyScheme naming;
+
+  StandbySessionPublisher(
+      PoundLink link,
+      StandbyIntake intake,
+      long sinceMs,
+      PoundKeyScheme naming,
+      RecentlyCreatedRecords created) {
+    this.link = link;
+    this.intake = intake;
+    // Round down, because session timestamps have one-second resolution. Both values are in cluster
+    // time.
+    this.sinceMs = sinceMs / 1000 * 1000;
+    this.naming = naming;
+    this.created = created;
+  }
+
+  StandbyIntake intake() {
+    return intake;
+  }
+
+  void setNaming(PoundKeyScheme now) {
+    naming = now;
+  }
+
+  void onSessionReported(Mirrored mirrored, boolean dumping) {
+    HttpSession session = mirrored.session();
+    if (dumping
+        && (isCoveredBy(session, mirrored.previous()) || !isFromCurrentStandbyPeriod(session))) {
+      return;
+    }
+    HttpSession sent = link.sent().get(session.key());
+    HttpSession named = naming.toReplicatedSession(session).orElse(null);
+    if (named == null || (dumping && isCoveredBy(session, sent))) {
+      return;
+    }
+    if (mirrored.previous() == null && sent == null) {
+      created.onCreated(named.key(), session.lastAccessMs());
+    }
+    // Skip throttling for a session that was recently created on this standby. Otherwise the local
+    // copy would stay newer than the replicated one.
+    if (created.isUnsettled(named.key(), session.lastAccessMs()) || shouldPublish(mirrored)) {
+      intake.offer(named);
+      mirrored.setLastReplicated(session);
+    }
+  }
+
+  /**
+   * Handles a deletion in Pound. If the session had not expired, its backend failed or an operator
+   * removed it.
+   */
+  void onSessionDeleted(HttpSession last) {
+    if (!link.farm().isExpired(last, link.config().clock())) {
+      long nowMs = link.config().clock().clusterMillis();
+      naming.toReplicatedKey(last.key()).ifPresent(key -> created.onDeleted(key, nowMs));
+    } else {
+      naming.toReplicatedKey(last.key()).ifPresent(created::onExpired);
+    }
+  }
+
+  /**
+   * Returns whether the session was used since standby mode started. A future timestamp does not
+   * count, because it was taken before the clock stepped back.
+   */
+  private boolean isFromCurrentStandbyPeriod(HttpSession session) {
+    return session.lastAccessMs() >= sinceMs && link.time().notInFuture(session).equals(session);
+  }
+
+  private boolean shouldPublish(Mirrored mirrored) {
+    HttpSession now = mirrored.session();
+    HttpSession before = mirrored.lastReplicated();
+    long interval = link.config().thinning().intervalMs(link.farm().ttlMs(now.key()));
+    return before == null
+        || before.backend() != now.backend()
+        || Math.abs(now.lastAccessMs() - before.lastAccessMs()) >= interval;
+  }
+
+  private static boolean isCoveredBy(HttpSession session, @Nullable HttpSession other) {
+    return other != null
+        && other.backend() == session.backend()
+        && other.lastAccessMs() / 1000 >= session.lastAccessMs() / 1000;
+  }
+}

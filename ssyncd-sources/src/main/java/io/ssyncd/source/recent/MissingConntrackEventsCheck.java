@@ -1,0 +1,86 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.source.polled.SourceHealth;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Warns if new clients appear in the xt_recent tables although conntrack never reports a flow. The
+ * kernel sends no events for dropped packets, if no rule uses conntrack, or if events are disabled.
+ * The check needs client traffic to detect anything. Not thread-safe.
+ */
+final class MissingConntrackEventsCheck {
+  /**
+   * The number of new clients that must appear, over at least {@link #MIN_DURATION_NANOS}, before
+   * the warning is raised. The first conntrack events may still be in transit.
+   */
+  static final int MIN_CLIENTS = 3;
+
+  static final long MIN_DURATION_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  static final Path EVENTS_SYSCTL = Path.of("/proc/sys/net/netfilter/nf_conntrack_events");
+
+  private static final String CODE = WarningCatalogue.CONNTRACK_SILENT.code();
+  private static final Logger log = LoggerFactory.getLogger(MissingConntrackEventsCheck.class);
+
+  private final BooleanSupplier runningWithoutEvents;
+  private final SourceHealth health;
+  private final Path eventsSysctl;
+  private int clients;
+  private long since;
+
+  /**
+   * Creates the check.
+   *
+   * @param runningWithoutEvents returns whether conntrack is running but has never reported a flow
+   * @param eventsSysctl the sysctl file that contains 0 if conntrack events are disabled
+   */
+  MissingConntrackEventsCheck(
+      BooleanSupplier runningWithoutEvents, SourceHealth health, Path eventsSysctl) {
+    this.runningWithoutEvents = runningWithoutEvents;
+    this.health = health;
+    this.eventsSysctl = eventsSysctl;
+  }
+
+  /** Updates the warning after a polling round that found the given number of new clients. */
+  void onScanComplete(int newClients, long now) {
+    if (!runningWithoutEvents.getAsBoolean()) {
+      clients = 0;
+      health.clear(CODE);
+    } else if (newClients > 0) {
+      since = clients == 0 ? now : since;
+      clients = Math.min(MIN_CLIENTS, clients + newClients);
+      if (areEventsDisabled()) {
+        warn("net.netfilter.nf_conntrack_events is 0");
+      } else if (clients == MIN_CLIENTS && now - since >= MIN_DURATION_NANOS) {
+        warn("no rule on this host uses conntrack, or this host drops the clients' packets");
+      }
+    }
+  }
+
+  private void warn(String why) {
+    String text =
+        "conntrack reports no new flows, so new clients are detected only by the periodic scan of"
+            + " the xt_recent tables. Likely cause: "
+            + why
+            + ".";
+    if (health.warn(CODE, "", text)) {
+      log.warn(text);
+    }
+  }
+
+  private boolean areEventsDisabled() {
+    try {
+      return Files.exists(eventsSysctl) && Files.readString(eventsSysctl).strip().equals("0");
+    } catch (IOException e) {
+      log.debug("Cannot read {}: {}", eventsSysctl, e.toString());
+      return false;
+    }
+  }
+}

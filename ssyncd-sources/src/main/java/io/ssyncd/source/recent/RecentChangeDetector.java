@@ -1,0 +1,239 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.Reporter;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes the changes that one scan of an xt_recent table found, and updates the table's row
+ * cache.
+ */
+final class RecentChangeDetector {
+  /**
+   * A row counts as deleted only after this many consecutive scans have missed it, because a scan
+   * of a large table is not atomic.
+   */
+  static final int MISSED_SCANS_BEFORE_DELETE = 2;
+
+  private final KernelTable table;
+  private final RecentTableScan reading;
+  private final JiffiesClock clock;
+  private final Reporter reporter;
+  private @Nullable JiffiesMoment moment;
+  private int newClients;
+
+  RecentChangeDetector(
+      KernelTable table, RecentTableScan reading, JiffiesClock clock, Reporter reporter) {
+    this.table = table;
+    this.reading = reading;
+    this.clock = clock;
+    this.reporter = reporter;
+  }
+
+  /** Publishes the deletion of rows that had disappeared before their table was destroyed. */
+  static void publishDeletions(KernelTable table, List<RecentAddress> before, Reporter reporter) {
+    for (RecentAddress address : before) {
+      if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
+        return;
+      }
+    }
+  }
+
+  /** Returns whether the jiffies clock was read successfully while this scan was processed. */
+  boolean usedJiffiesClock() {
+    return moment != null;
+  }
+
+  /** Returns the number of previously unknown rows that packets created. */
+  int newClients() {
+    return newClients;
+  }
+
+  /**
+   * Publishes the rows that are newer in the kernel than in the replicated state.
+   *
+   * @param first whether this is the poller's first scan of the table; rows removed from the kernel
+   *     since the leader's write are then deleted, and other missing entries are kept
+   * @return whether any change was found
+   * @throws IOException if timestamps cannot be converted; the remaining rows are then not
+   *     processed
+   */
+  boolean publishDifferences(boolean first) throws IOException, InterruptedException {
+    boolean changed = false;
+    List<CachedRecentRow> absent = reading.isComplete() ? reading.missingRows() : List.of();
+    for (RecentRow row : reading.changedRows()) {
+      CachedRecentRow known = table.rows.get(row.address());
+      boolean same = known != null && known.row.equals(row);
+      if (same && table.isOwn(row, clock.width())) {
+        continue;
+      }
+      RecentKey key = new RecentKey(table.name(), row.address().toBytes());
+      SessionRecord held = reporter.table().get(key);
+      if (row.ttl() == 0 && held instanceof RecentEntry entry && !same) {
+        // A TTL of 0 means that no packet created the row. An earlier run of this daemon or an
+        // operator wrote it.
+        cacheRow(row).markWrittenWithCurrentTime(entry);
+        continue;
+      }
+      RecentEntry entry = toEntry(known, row);
+      if (first && held == null && isOutOfDate(entry)) {
+        cacheRow(row);
+        continue;
+      }
+      if (held instanceof RecentEntry other && !isNewer(entry, other)) {
+        cacheRow(row);
+        continue;
+      }
+      if (!reporter.put(entry)) {
+        return changed;
+      }
+      cacheRow(row);
+      changed = true;
+    }
+    if (first) {
+      changed |= handleMissingAtFirstScan(absent);
+    }
+    return changed;
+  }
+
+  /**
+   * Returns whether the row is a leftover of an entry that was deleted from the replicated state
+   * while another member was leader.
+   */
+  private boolean isOutOfDate(RecentEntry entry) throws IOException, InterruptedException {
+    long droppedMs =
+        Math.max(
+            reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
+            reporter.table().dropWatermarkMs(entry.key().scope()).orElse(Long.MIN_VALUE));
+    return droppedMs != Long.MIN_VALUE && entry.lastSeenMs() + now().tickMs() + 1 < droppedMs;
+  }
+
+  private boolean handleMissingAtFirstScan(List<CachedRecentRow> absent) {
+    if (table.isTruth()) {
+      absent.forEach(
+          gone ->
+              gone.missedScans =
+                  0); // Restart the count, because deletions that an earlier poller published may
+      // not have been
+      // committed.
+      return handleMissingRows(absent);
+    }
+    absent.forEach(gone -> table.rows.remove(gone.row.address()));
+    return false;
+  }
+
+  /**
+   * Publishes the changes since the previous scan.
+   *
+   * @return whether any change was found
+   * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
+   */
+  boolean publishChanges() throws IOException, InterruptedException {
+    List<CachedRecentRow> absent = reading.isComplete() ? reading.missingRows() : List.of();
+    boolean changed = handleMissingRows(absent);
+    for (RecentRow row : reading.changedRows()) {
+      CachedRecentRow known = table.rows.get(row.address());
+      if (known != null && known.row.equals(row)) {
+        continue;
+      }
+      if (!reporter.put(toEntry(known, row))) {
+        return changed;
+      }
+      newClients += known == null && row.ttl() > 0 ? 1 : 0;
+      cacheRow(row);
+      changed = true;
+    }
+    return changed;
+  }
+
+  /**
+   * Publishes the rows that packets created or refreshed on a standby.
+   *
+   * @return whether anything was published
+   * @throws IOException if timestamps cannot be converted
+   */
+  boolean publishStandbyChanges() throws IOException, InterruptedException {
+    if (reading.isComplete() && !table.isTruth()) {
+      reading.missingRows().forEach(gone -> table.rows.remove(gone.row.address()));
+    }
+    boolean changed = false;
+    for (RecentRow row : reading.changedRows()) {
+      CachedRecentRow known = table.rows.get(row.address());
+      // A row that no packet has ever touched has a TTL of 0.
+      if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
+        continue;
+      }
+      RecentEntry entry = toEntry(known, row);
+      if (!(reporter.table().get(entry.key()) instanceof RecentEntry held)
+          || isNewer(entry, held)) {
+        if (!reporter.put(entry)) {
+          return changed;
+        }
+        changed = true;
+      }
+      cacheRow(row);
+    }
+    return changed;
+  }
+
+  /**
+   * Publishes the deletion of rows that an operator, a rule or table overflow removed. The rows
+   * stay cached until the deletion is committed, so that a concurrent write does not restore them.
+   */
+  private boolean handleMissingRows(List<CachedRecentRow> absent) {
+    boolean changed = false;
+    for (CachedRecentRow gone : absent) {
+      RecentKey key = new RecentKey(table.name(), gone.row.address().toBytes());
+      gone.missedScans++;
+      changed |= gone.missedScans <= MISSED_SCANS_BEFORE_DELETE;
+      if (gone.missedScans == MISSED_SCANS_BEFORE_DELETE && !reporter.delete(key)) {
+        return changed;
+      }
+      if (gone.missedScans > MISSED_SCANS_BEFORE_DELETE && reporter.table().get(key) == null) {
+        table.rows.remove(gone.row.address());
+      }
+    }
+    return changed;
+  }
+
+  private RecentEntry toEntry(@Nullable CachedRecentRow known, RecentRow row)
+      throws IOException, InterruptedException {
+    return known == null
+        ? CachedRecentRow.translate(table.name(), row, now())
+        : known.toEntry(table.name(), row, now());
+  }
+
+  private CachedRecentRow cacheRow(RecentRow row) {
+    CachedRecentRow known = table.rows.get(row.address());
+    if (known == null) {
+      known = new CachedRecentRow(row, null, 0);
+      table.rows.put(row.address(), known);
+    }
+    known.row = row;
+    known.missedScans = 0;
+    known.lastSeenScan = table.scanCount;
+    return known;
+  }
+
+  /**
+   * Returns whether the local entry is newer than the replicated one by more than the rounding
+   * error of the jiffies conversion.
+   */
+  private boolean isNewer(RecentEntry local, RecentEntry replicated)
+      throws IOException, InterruptedException {
+    return local.lastSeenMs() > replicated.lastSeenMs() + now().tickMs() + 1;
+  }
+
+  private JiffiesMoment now() throws IOException, InterruptedException {
+    JiffiesMoment known = moment;
+    if (known == null) {
+      known = clock.moment();
+      moment = known;
+    }
+    return known;
+  }
+}

@@ -1,0 +1,69 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.Reporter;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Deletes expired xt_recent entries from the replicated state if the kernel does not hold them.
+ * Such entries were either never written because they had already expired, or were removed from the
+ * kernel on expiry. Only existing tables whose policy sets a lifetime are checked. An entry that
+ * the kernel still holds stays until the kernel drops it. Each poller has its own instance; not
+ * thread-safe.
+ */
+final class RecentEntryExpiry {
+  /** Extra time before an expired entry is deleted, because the members' clocks differ slightly. */
+  static final Duration GRACE = Duration.ofSeconds(10);
+
+  private static final long SCAN_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
+
+  private final KernelTables tables;
+  private final Reporter reporter;
+  private boolean ticked;
+  private long tickedAt;
+
+  RecentEntryExpiry(KernelTables tables, Reporter reporter) {
+    this.tables = tables;
+    this.reporter = reporter;
+  }
+
+  /** Deletes the expired entries of the given tables, at most once per second. */
+  void tick(Set<String> names, long now) {
+    if (ticked && now - tickedAt < SCAN_INTERVAL_NANOS) {
+      return;
+    }
+    ticked = true;
+    tickedAt = now;
+    for (String name : names) {
+      Optional<Duration> persistence = tables.policy(name).persistence();
+      if (persistence.isPresent()) {
+        expire(tables.table(name), persistence.get());
+      }
+    }
+  }
+
+  private void expire(KernelTable table, Duration persistence) {
+    if (!table.lock().tryLock()) {
+      return; // The table is being written, so retry at the next tick.
+    }
+    try {
+      long until = tables.overUntil(persistence.plus(GRACE));
+      for (SessionRecord held : reporter.table().records(Scope.table(table.name()))) {
+        if (held instanceof RecentEntry entry && entry.lastSeenMs() <= until) {
+          RecentKey key = entry.key();
+          boolean gone = table.known(RecentAddress.of(key.address())) == null;
+          if (gone && !reporter.delete(key)) {
+            return;
+          }
+        }
+      }
+    } finally {
+      table.lock().unlock();
+    }
+  }
+}

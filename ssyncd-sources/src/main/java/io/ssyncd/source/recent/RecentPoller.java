@@ -1,0 +1,360 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.node.Intake;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.polled.PollSchedule;
+import io.ssyncd.source.polled.ProcessorTime;
+import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.source.polled.WriteBack;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The polling thread that scans each xt_recent table when it is due. A new instance is created each
+ * time the source starts.
+ */
+final class RecentPoller implements Runnable {
+  private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final Logger log = LoggerFactory.getLogger(RecentPoller.class);
+
+  private final KernelTables tables;
+  private final SourceHealth health;
+  private final WriteBack writeBack;
+  private final MissingConntrackEventsCheck conntrackCheck;
+  private final Reporter reporter;
+  private final RecentTableTracker presence;
+  private final PollSchedule schedule;
+  private final RecentEntryExpiry expiry;
+  private final Semaphore wake = new Semaphore(0);
+
+  /** The tables that this poller has scanned at least once. */
+  private final Set<String> scannedTables = new HashSet<>();
+
+  /** The tables that need another full comparison with the replicated state. */
+  private final Set<String> tablesToResync = new HashSet<>();
+
+  private boolean begun;
+  private boolean failed;
+  private boolean writeBackWanted;
+
+  /** The total CPU time spent scanning small tables between the chunks of another table's scan. */
+  private long nestedScanCpuNanos;
+
+  private long lastNestedScanNanos;
+
+  /** The number of new clients found in the current polling round. */
+  private int newClients;
+
+  /**
+   * Whether a conntrack event arrived during a table scan. That scan may already have passed the
+   * new row's position, so another scan is needed.
+   */
+  private boolean hintDuringScan;
+
+  private volatile PollSchedule.Pace pace = PollSchedule.Pace.NONE;
+  private volatile boolean resyncWanted;
+  private volatile boolean hinted;
+
+  RecentPoller(
+      KernelTables tables,
+      Intake intake,
+      SourceHealth health,
+      WriteBack writeBack,
+      MissingConntrackEventsCheck conntrackCheck) {
+    this.tables = tables;
+    this.health = health;
+    this.writeBack = writeBack;
+    this.conntrackCheck = conntrackCheck;
+    this.reporter = new Reporter(intake, health);
+    this.presence = new RecentTableTracker(tables, health, reporter);
+    this.schedule = new PollSchedule(tables.config().interval());
+    this.expiry = new RecentEntryExpiry(tables, reporter);
+  }
+
+  /**
+   * Stops the poller. No change is published after this method returns, and the thread exits soon
+   * afterwards.
+   */
+  void stop() {
+    reporter.silence();
+    wake.release();
+  }
+
+  /** Publishes that an operator emptied the table. The caller must hold the table's lock. */
+  void onTableCleared(String table) {
+    reporter.clear(Scope.table(table));
+  }
+
+  /** Requests a full comparison of all tables with the replicated state. */
+  void resync() {
+    resyncWanted = true;
+    wake.release();
+  }
+
+  /** Signals that any table may have changed. May be called from any thread. */
+  void requestEarlyScan() {
+    if (!hinted) {
+      hinted = true;
+      wake.release();
+    }
+  }
+
+  /**
+   * Returns the scan cost and interval of the table that is most expensive to scan. May be called
+   * from any thread.
+   */
+  PollSchedule.Pace scanStats() {
+    return pace;
+  }
+
+  @Override
+  public void run() {
+    String activity =
+        reporter.isStandby() ? "while this member is a standby" : "for changes to replicate";
+    log.info("Started scanning the xt_recent tables in {} {}.", tables.files(), activity);
+    health.clear(WarningCatalogue.TABLE_EMPTIED.code());
+    health.clear("deletions");
+    try {
+      while (!reporter.isSilent()) {
+        if (wake.tryAcquire(nextDelayNanos(System.nanoTime()), TimeUnit.NANOSECONDS)) {
+          wake.drainPermits();
+        }
+        pollSafely();
+      }
+    } catch (InterruptedException e) {
+      log.warn("The thread that scans the xt_recent tables was interrupted and exits.");
+      Thread.currentThread().interrupt();
+    }
+    log.info("Stopped scanning the xt_recent tables in {} {}.", tables.files(), activity);
+  }
+
+  private long nextDelayNanos(long now) {
+    if (failed || reporter.isDropped()) {
+      return LONGEST_PAUSE_NANOS;
+    }
+    if (!begun) {
+      return 0;
+    }
+    long most = Math.min(LONGEST_PAUSE_NANOS, tables.config().interval().toNanos());
+    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(presence.present(), now, most));
+  }
+
+  /**
+   * Runs one polling round and catches runtime exceptions, so that a bug does not stop the ingest
+   * of all tables.
+   */
+  private void pollSafely() throws InterruptedException {
+    try {
+      if (resyncWanted) {
+        resyncWanted = false;
+        tablesToResync.addAll(presence.present());
+        reporter.resume();
+      }
+      if (!reporter.isDropped()) {
+        pollDueTables();
+      }
+      failed = false;
+      health.clear(WarningCatalogue.RECENT_FAILURE.code());
+    } catch (RuntimeException e) {
+      failed = true;
+      if (health.warn(
+          WarningCatalogue.RECENT_FAILURE.code(),
+          "",
+          "Unexpected error while scanning the xt_recent tables. The scan will be retried: " + e)) {
+        log.error(
+            "Unexpected error while scanning the xt_recent tables. The scan will be retried.", e);
+      }
+    }
+  }
+
+  private void pollDueTables() throws InterruptedException {
+    begun = true;
+    if (presence.refresh(System.nanoTime())) {
+      scannedTables.retainAll(presence.present());
+      tablesToResync.retainAll(presence.present());
+      schedule.retain(presence.present());
+      health.retain(WarningCatalogue.TABLE_UNREADABLE.code(), presence.present());
+      health.retain(WarningCatalogue.TABLE_SLOW.code(), presence.present());
+      health.retain(WarningCatalogue.TABLE_HITS.code(), presence.present());
+    }
+    boolean unused = consumeEarlyScanRequest();
+    for (String name : List.copyOf(presence.present())) {
+      if (isDue(name)) {
+        lastNestedScanNanos = System.nanoTime();
+        scanTable(tables.table(name), () -> scanOtherSmallTables(name));
+      }
+    }
+    if (hintDuringScan) {
+      hintDuringScan = false;
+      schedule.hint(System.nanoTime());
+    }
+    conntrackCheck.onScanComplete(newClients, System.nanoTime());
+    newClients = 0;
+    pace = schedule.pace();
+    if (!reporter.isStandby()) {
+      expiry.tick(scannedTables, System.nanoTime());
+    }
+    reporter.confirm();
+    writeBackWanted |= presence.consumeRestoreNeeded();
+    if (writeBackWanted && writeBack.request(System.nanoTime())) {
+      writeBackWanted = false;
+      reporter.replaced();
+    }
+  }
+
+  private boolean consumeEarlyScanRequest() {
+    boolean taken = hinted;
+    if (taken) {
+      hinted = false;
+      schedule.hint(System.nanoTime());
+    }
+    return taken;
+  }
+
+  private boolean isDue(String name) {
+    long now = System.nanoTime();
+    return schedule.due(name, now) - now <= 0 && !reporter.isSilent() && !reporter.isDropped();
+  }
+
+  /**
+   * Scans the small tables that are due, between two chunks of another table's scan. A table with
+   * 100,000 rows takes seconds to read, and must not delay the others.
+   */
+  private void scanOtherSmallTables(String currentTable) {
+    long now = System.nanoTime();
+    if (now - lastNestedScanNanos < PollSchedule.SHORTEST_NANOS) {
+      return;
+    }
+    lastNestedScanNanos = now;
+    hintDuringScan |= consumeEarlyScanRequest();
+    long begin = ProcessorTime.nanos();
+    for (String name : presence.present()) {
+      if (!name.equals(currentTable) && schedule.isCheap(name) && isDue(name)) {
+        try {
+          scanTable(tables.table(name), () -> {});
+        } catch (InterruptedException e) {
+          // Restoring the interrupt flag aborts the enclosing table read, which then ends the
+          // poller.
+          Thread.currentThread().interrupt();
+          return;
+        }
+      }
+    }
+    nestedScanCpuNanos += ProcessorTime.nanos() - begin;
+  }
+
+  private void scanTable(KernelTable table, Runnable afterEachChunk) throws InterruptedException {
+    String name = table.name();
+    if (!table.lock().tryLock()) {
+      schedule.busy(name, System.nanoTime());
+      return;
+    }
+    try {
+      if (table.isAnew(tables.files())) {
+        onTableRecreated(table);
+      }
+      boolean compare = !scannedTables.contains(name) || tablesToResync.contains(name);
+      long before = nestedScanCpuNanos;
+      long begin = ProcessorTime.nanos();
+      RecentTableScan reading = new RecentTableScan(table, compare);
+      tables.read(name, reading, afterEachChunk);
+      long cost = ProcessorTime.nanos() - begin - (nestedScanCpuNanos - before);
+      health.look();
+      health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
+      if (table.isGone()) {
+        presence
+            .invalidate(); // Discard the scan, because its rows may come from both the old and a
+        // re-created table.
+        schedule.busy(name, System.nanoTime());
+        return;
+      }
+      boolean changed = publishChanges(table, reading, compare);
+      schedule.read(name, System.nanoTime(), cost, changed);
+      health.pause(name, schedule.pauseNanos(name));
+      reading.updateHitCountWarning(health);
+    } catch (NoSuchFileException e) {
+      presence.invalidate();
+      schedule.skip(name, System.nanoTime());
+    } catch (IOException e) {
+      if (table.isGone()) {
+        presence.invalidate(); // The table was destroyed during the read.
+        schedule.busy(name, System.nanoTime());
+        return;
+      }
+      schedule.skip(name, System.nanoTime());
+      if (health.warn(
+          WarningCatalogue.TABLE_UNREADABLE.code(),
+          name,
+          "Cannot read the xt_recent table "
+              + name
+              + ", so its changes are not replicated: "
+              + e)) {
+        log.warn(
+            "Cannot read the xt_recent table {}, so its changes are not replicated: {}",
+            name,
+            e.toString());
+      }
+    } finally {
+      table.lock().unlock();
+    }
+  }
+
+  private boolean publishChanges(KernelTable table, RecentTableScan reading, boolean compare)
+      throws InterruptedException {
+    RecentChangeDetector changes =
+        new RecentChangeDetector(table, reading, tables.clock(), reporter);
+    try {
+      boolean changed;
+      if (reporter.isStandby()) {
+        changed = changes.publishStandbyChanges();
+        scannedTables.add(table.name());
+      } else if (compare) {
+        changed = changes.publishDifferences(!scannedTables.contains(table.name()));
+        scannedTables.add(table.name());
+        tablesToResync.remove(table.name());
+      } else {
+        changed = changes.publishChanges();
+      }
+      newClients += changes.newClients();
+      if (changes.usedJiffiesClock()) {
+        health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
+      }
+      return changed;
+    } catch (IOException e) {
+      if (health.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", e.toString())) {
+        log.warn("Changes to xt_recent entries cannot be replicated: {}", e.toString());
+      }
+      return false;
+    }
+  }
+
+  /**
+   * Handles a table that was re-created because its iptables rules were reloaded. The lost rows are
+   * restored rather than replicated as deletions.
+   */
+  private void onTableRecreated(KernelTable table) {
+    int rows = table.knownRows();
+    List<RecentAddress> before = table.forgetRows();
+    RecentChangeDetector.publishDeletions(table, before, reporter);
+    if (rows > before.size()) {
+      String text =
+          "The xt_recent table "
+              + table.name()
+              + " was re-created and lost "
+              + (rows - before.size())
+              + " entries. Restoring them from the replicated state.";
+      log.warn(text);
+      health.warn(WarningCatalogue.TABLE_EMPTIED.code(), table.name(), text);
+      writeBackWanted = true;
+    }
+  }
+}

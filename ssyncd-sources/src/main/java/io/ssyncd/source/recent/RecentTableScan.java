@@ -1,0 +1,106 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.source.polled.SourceHealth;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares the rows from one scan of an xt_recent table with the cached rows. The caller must hold
+ * the table's lock.
+ */
+final class RecentTableScan implements RowHandler {
+  private static final String HITS = WarningCatalogue.TABLE_HITS.code();
+  private static final Logger log = LoggerFactory.getLogger(RecentTableScan.class);
+
+  private final KernelTable table;
+  private final boolean includeUnchanged;
+  private final long scanNumber;
+  private final List<RecentRow> changedRows = new ArrayList<>();
+  private int seen;
+  private int maxHits;
+  private int malformed;
+
+  /**
+   * Starts a scan.
+   *
+   * @param includeUnchanged whether to collect unchanged rows as well
+   */
+  RecentTableScan(KernelTable table, boolean includeUnchanged) {
+    this.table = table;
+    this.includeUnchanged = includeUnchanged;
+    this.scanNumber = ++table.scanCount;
+  }
+
+  @Override
+  public void row(RowView row) {
+    maxHits = Math.max(maxHits, row.stamps());
+    CachedRecentRow known = table.rows.get(row.address());
+    if (known != null && known.missedScans >= RecentChangeDetector.MISSED_SCANS_BEFORE_DELETE) {
+      // The row's deletion was already published, so treat the row as new.
+      table.rows.remove(row.address());
+      known = null;
+    }
+    if (known == null) {
+      changedRows.add(row.toRow());
+      return;
+    }
+    seen += known.lastSeenScan == scanNumber ? 0 : 1;
+    known.lastSeenScan = scanNumber;
+    known.missedScans = 0;
+    if (includeUnchanged || !row.matches(known.row)) {
+      changedRows.add(row.toRow());
+    }
+  }
+
+  @Override
+  public void malformed(MalformedRow row) {
+    malformed++;
+  }
+
+  /** Returns the new and changed rows, or all rows if unchanged ones were requested too. */
+  List<RecentRow> changedRows() {
+    return changedRows;
+  }
+
+  /** Warns if an entry has more hits than can be replicated, and clears the warning otherwise. */
+  void updateHitCountWarning(SourceHealth health) {
+    int most = RecentEntry.MAX_STAMPS;
+    if (maxHits <= most) {
+      health.clear(HITS, table.name());
+      return;
+    }
+    String text =
+        String.format(
+            "The xt_recent table %s has entries with more than %d hits. Only the newest %d hits are"
+                + " replicated, so a rule with a higher --hitcount may not match after a failover.",
+            table.name(), most, most);
+    if (health.warn(HITS, table.name(), text)) {
+      log.warn(text);
+    }
+  }
+
+  /**
+   * Returns whether every row could be parsed. Only then does a missing row indicate a deletion.
+   */
+  boolean isComplete() {
+    return malformed == 0;
+  }
+
+  /** Returns the cached rows that this scan did not find. */
+  List<CachedRecentRow> missingRows() {
+    if (seen >= table.rows.size()) {
+      return List.of();
+    }
+    List<CachedRecentRow> absent = new ArrayList<>();
+    for (CachedRecentRow known : table.rows.values()) {
+      if (known.lastSeenScan != scanNumber) {
+        absent.add(known);
+      }
+    }
+    return absent;
+  }
+}

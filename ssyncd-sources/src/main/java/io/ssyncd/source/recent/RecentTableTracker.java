@@ -1,0 +1,177 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.source.polled.SourceHealth;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks which xt_recent tables exist on this host, and warns about missing ones. A table exists
+ * only while an iptables rule uses it, so its entries stay in the replicated state when it
+ * disappears. Each poller has its own instance; not thread-safe.
+ */
+final class RecentTableTracker {
+  private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final Logger log = LoggerFactory.getLogger(RecentTableTracker.class);
+
+  private final KernelTables tables;
+  private final SourceHealth health;
+  private final Reporter reporter;
+  private final Set<String> present = new TreeSet<>();
+  private boolean first = true;
+  private boolean stale = true;
+  private long listedAt;
+  private long missingCheckedAt;
+  private boolean restoreNeeded;
+
+  RecentTableTracker(KernelTables tables, SourceHealth health, Reporter reporter) {
+    this.tables = tables;
+    this.health = health;
+    this.reporter = reporter;
+  }
+
+  /** Returns the sorted names of the tables that existed at the last listing. */
+  Set<String> present() {
+    return present;
+  }
+
+  /** Forces the next refresh to list the directory again. Called when a table was not found. */
+  void invalidate() {
+    stale = true;
+  }
+
+  /**
+   * Lists the tables, at most once per scan interval unless invalidated. Returns whether the set of
+   * tables changed.
+   */
+  boolean refresh(long now) {
+    if (!stale && now - listedAt < tables.config().interval().toNanos()) {
+      return false;
+    }
+    stale = false;
+    listedAt = now;
+    List<String> names = listTables();
+    boolean changed = names.size() != present.size() || !present.containsAll(names);
+    if (changed) {
+      handleRemovedTables(names);
+      names.forEach(this::addIfNew);
+    }
+    first = false;
+    if (changed || now - missingCheckedAt >= MISSING_CHECK_NANOS) {
+      missingCheckedAt = now;
+      warnAboutMissingTables();
+    }
+    return changed;
+  }
+
+  /** Returns whether a table that has replicated entries has appeared since the previous call. */
+  boolean consumeRestoreNeeded() {
+    boolean came = restoreNeeded;
+    restoreNeeded = false;
+    return came;
+  }
+
+  private List<String> listTables() {
+    try {
+      List<String> names = tables.names();
+      health.connected(true);
+      health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
+      return names;
+    } catch (IOException e) {
+      health.connected(false);
+      if (areAllTablesStoredElsewhere()) {
+        health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
+        return List.of();
+      }
+      String text =
+          "Cannot list the xt_recent tables. Check that the xt_recent module is loaded: " + e;
+      if (health.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", text)) {
+        log.warn(text);
+      }
+      return List.of();
+    }
+  }
+
+  /**
+   * Returns whether this host stores the entries of all replicated xt_recent tables elsewhere, such
+   * as in nftables maps.
+   */
+  private boolean areAllTablesStoredElsewhere() {
+    List<String> held =
+        reporter.table().counts().keySet().stream()
+            .filter(scope -> scope.kind() == Kind.RECENT)
+            .map(Scope::name)
+            .toList();
+    return !held.isEmpty() && held.stream().allMatch(tables::isElsewhere);
+  }
+
+  private void handleRemovedTables(List<String> names) {
+    Set<String> gone = new TreeSet<>(present);
+    gone.removeAll(names);
+    for (String name : gone) {
+      KernelTable table = tables.table(name);
+      table.lock().lock();
+      try {
+        int rows = table.knownRows();
+        List<RecentAddress> before = table.forgetRows();
+        RecentChangeDetector.publishDeletions(table, before, reporter);
+        log.warn(
+            "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
+            name,
+            rows - before.size());
+        table.letGo();
+      } catch (IOException e) {
+        log.warn(
+            "Cannot close the /proc file of the removed xt_recent table {}: {}",
+            name,
+            e.toString());
+      } finally {
+        table.lock().unlock();
+      }
+    }
+    present.removeAll(gone);
+  }
+
+  private void addIfNew(String name) {
+    if (present.add(name) && !first) {
+      int held = reporter.table().counts().getOrDefault(Scope.table(name), 0);
+      log.info(
+          "The xt_recent table {} has appeared. The replicated state has {} entries for it.",
+          name,
+          held);
+      restoreNeeded |= held > 0;
+    }
+  }
+
+  private void warnAboutMissingTables() {
+    health.clear(WarningCatalogue.TABLE_MISSING.code());
+    reporter
+        .table()
+        .counts()
+        .forEach(
+            (scope, count) -> {
+              String name = scope.name();
+              if (scope.kind() == Kind.RECENT
+                  && tables.selects(name)
+                  && !present.contains(name)
+                  && !tables.isElsewhere(name)) {
+                health.warn(
+                    WarningCatalogue.TABLE_MISSING.code(),
+                    name,
+                    "The xt_recent table "
+                        + name
+                        + " does not exist, because no iptables rule uses it. Its "
+                        + count
+                        + " entries stay in the replicated state.");
+              }
+            });
+  }
+}

@@ -1,0 +1,74 @@
+package io.ssyncd.source.recent;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the jiffies counter by adding a test entry to a dedicated xt_recent table and reading back
+ * the entry's timestamp. Not thread-safe.
+ */
+final class ScratchTableJiffiesReader implements JiffiesReader {
+  /**
+   * The address 192.0.2.1 is reserved for documentation (RFC 5737), so no real packet comes from
+   * it.
+   */
+  private static final byte[] ADD = "+192.0.2.1\n".getBytes(StandardCharsets.US_ASCII);
+
+  private static final RecentAddress ADDRESS = RecentAddress.ipv4(0xC000_0201L);
+
+  private final TableFiles files;
+  private final String table;
+  private final JiffiesWidth width;
+
+  ScratchTableJiffiesReader(TableFiles files, String table, JiffiesWidth width) {
+    this.files = files;
+    this.table = table;
+    this.width = width;
+  }
+
+  @Override
+  public String name() {
+    return "table " + table;
+  }
+
+  @Override
+  public Reading read() throws IOException {
+    try (TableFiles.Commands commands = files.open(table)) {
+      commands.write(ByteBuffer.wrap(ADD));
+    }
+    TestEntryFinder lastSeen = new TestEntryFinder();
+    RecentTableParser parser = new RecentTableParser(table, width, lastSeen);
+    files.read(table, parser::feed);
+    parser.end();
+    // Take the time after the read, because another writer may have refreshed the test entry in the
+    // meantime.
+    long after = System.nanoTime();
+    Long jiffies = lastSeen.jiffies;
+    if (jiffies == null) {
+      throw new IOException(
+          "cannot read the jiffies counter: the xt_recent table "
+              + table
+              + " (recent.scratch-table) lacks the test entry that ssyncd just wrote to obtain a"
+              + " kernel timestamp");
+    }
+    return new Reading(after, jiffies);
+  }
+
+  private static final class TestEntryFinder implements RowHandler {
+    @Nullable Long jiffies;
+
+    @Override
+    public void row(RowView row) {
+      if (row.address().equals(ADDRESS)) {
+        jiffies = row.lastSeen();
+      }
+    }
+
+    @Override
+    public void malformed(MalformedRow row) {
+      // Ignore malformed rows. The caller reports an error if the test entry is missing.
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package io.ssyncd.source.nft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.testkit.TableIntake;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class NftMapScanTest {
+  private static final String MAP = MemoryMaps.MAP;
+  private static final long LIFE = MemoryMaps.TIMEOUT_MS;
+  private static final Bytes OLD = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 1);
+  private static final Bytes GONE = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 2);
+  private static final Bytes FRESH = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 3);
+
+  private final MemoryMaps kernel = new MemoryMaps();
+  private final TableIntake intake = new TableIntake();
+  private NftMapTracker map;
+
+  @BeforeEach
+  void look() throws IOException {
+    kernel.createMap(MAP, 0);
+    Reporter reporter = new Reporter(intake, new SourceHealth());
+    map = new NftMapTracker(kernel.shape(MAP), reporter, HostClock.system(), 10);
+    left(OLD, LIFE / 2);
+    left(GONE, LIFE / 2);
+    left(FRESH, LIFE);
+    assertThat(new NftMapScan(map, 0, () -> false).scanAll(kernel)).isTrue();
+    intake.clearOfferedMutations();
+  }
+
+  private void left(Bytes client, long ms) {
+    Bytes mark = Bytes.of((byte) 1, (byte) 0, (byte) 0, (byte) 0);
+    kernel.put(MAP, new Element(client, mark, 0, System.currentTimeMillis() + ms));
+  }
+
+  /** What is known of them is soon over, and a listing of a long map is far away. */
+  @Test
+  void reviewLooksUpOnlyElementsCloseToExpiry() throws IOException {
+    left(OLD, LIFE);
+    kernel.remove(MAP, GONE);
+    kernel.remove(MAP, FRESH);
+
+    assertThat(new NftMapScan(map, 0, () -> false).checkExpiring(kernel)).isTrue();
+    assertThat(intake.offeredMutations()).hasSize(2);
+    assertThat(map.has(OLD)).isTrue();
+    assertThat(map.unseenKeys(9, Long.MAX_VALUE)).containsExactly(FRESH);
+    assertThat(intake.table().count(Kind.NFT)).isEqualTo(2);
+
+    assertThat(new NftMapScan(map, 0, () -> false).scanAll(kernel)).isTrue();
+    assertThat(intake.table().count(Kind.NFT)).isEqualTo(1);
+  }
+
+  @Test
+  void reviewOfARecreatedMapDeletesNothing() throws IOException {
+    kernel.createMap(MAP, 0);
+
+    assertThat(new NftMapScan(map, 0, () -> false).checkExpiring(kernel)).isFalse();
+    assertThat(intake.offeredMutations()).isEmpty();
+  }
+
+  @Test
+  void reviewIsDueAfterAQuarterOfTheTimeoutWithoutAPoll() {
+    long quarter = TimeUnit.MILLISECONDS.toNanos(LIFE / 4);
+    map.scheduleExpiryCheck(7, 1_000_000);
+    assertThat(map.isExpiryCheckDue(6 + quarter)).isFalse();
+    assertThat(map.isExpiryCheckDue(7 + quarter)).isTrue();
+
+    map.scheduleExpiryCheck(7, quarter);
+    assertThat(map.isExpiryCheckDue(7 + 9 * quarter)).as("so dear").isFalse();
+  }
+}

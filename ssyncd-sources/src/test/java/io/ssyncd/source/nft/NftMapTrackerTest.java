@@ -1,0 +1,322 @@
+package io.ssyncd.source.nft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.testkit.TableIntake;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class NftMapTrackerTest {
+  private static final Bytes CLIENT = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 1);
+  private static final Bytes ONE = mark(1);
+  private static final Bytes TWO = mark(2);
+  private static final long LIFE = MemoryMaps.TIMEOUT_MS;
+
+  private final TableIntake intake = new TableIntake();
+  private final Reporter reporter = new Reporter(intake, new SourceHealth());
+  private long steadyMs = 1_000_000_000;
+  private long setMs;
+  private final HostClock clock =
+      new HostClock(() -> steadyMs + setMs, () -> TimeUnit.MILLISECONDS.toNanos(steadyMs));
+  private MapShape shape;
+  private NftMapTracker map;
+
+  @BeforeEach
+  void make() {
+    MemoryMaps maps = new MemoryMaps();
+    maps.createMap(MemoryMaps.MAP, 0);
+    shape = maps.shape(MemoryMaps.MAP);
+    map = new NftMapTracker(shape, reporter, clock, 10);
+  }
+
+  private static Bytes mark(int number) {
+    return Bytes.of((byte) 0, (byte) number, (byte) 0, (byte) 0);
+  }
+
+  /** A look that finds one element, with so much left; what it told. */
+  private List<Mutation> poll(Bytes data, long leftMs) {
+    intake.clearOfferedMutations();
+    map.beginScan();
+    boolean told = map.onElementSeen(element(data, leftMs), clock.behindMillis());
+    map.endScan();
+    assertThat(intake.offeredMutations()).hasSize(told ? 1 : 0);
+    return intake.offeredMutations();
+  }
+
+  private Element element(Bytes data, long leftMs) {
+    return new Element(CLIENT, data, 0, clock.millis() + leftMs);
+  }
+
+  private OpaqueKey key() {
+    return NftEntry.key(shape.name(), shape.key(), CLIENT);
+  }
+
+  private NftEntry replicatedEntry() {
+    return NftEntry.of(intake.table().get(key())).orElseThrow();
+  }
+
+  private void replicate(Bytes data, long leftMs) {
+    NftEntry entry = NftEntry.of(shape, element(data, leftMs), clock.millis());
+    intake.apply(new Mutation.Put(entry.toRecord()));
+  }
+
+  @Test
+  void unchangedElementIsReportedOnceWithItsExpiry() {
+    assertThat(poll(ONE, LIFE)).hasSize(1);
+    assertThat(replicatedEntry().endMs()).isEqualTo(steadyMs + LIFE);
+    assertThat(replicatedEntry().lifeMs()).isEqualTo(LIFE);
+    assertThat(replicatedEntry().dataType().text(replicatedEntry().data())).isEqualTo("0x100");
+
+    steadyMs += 5_000;
+    assertThat(poll(ONE, LIFE - 5_000)).isEmpty();
+  }
+
+  @Test
+  void ignoresExpiryJitterOnABusyHost() {
+    poll(ONE, LIFE);
+    for (int i = 0; i < 4; i++) {
+      assertThat(poll(ONE, LIFE - 900)).isEmpty();
+      assertThat(poll(ONE, LIFE)).isEmpty();
+    }
+  }
+
+  @Test
+  void refreshesAreThrottledAndTheFinalExpiryIsReportedWhenIdle() {
+    poll(ONE, LIFE);
+    int told = 0;
+    for (int second = 0; second < 60; second++) {
+      steadyMs += 1_000;
+      told += poll(ONE, LIFE).size();
+    }
+    assertThat(told).isBetween(4, 5);
+
+    steadyMs += 3_000;
+    poll(ONE, LIFE - 500); // the last packet came 0.5 s ago
+    steadyMs += 1_000;
+    poll(ONE, LIFE - 1_500);
+    assertThat(replicatedEntry().endMs()).isEqualTo(steadyMs + LIFE - 1_500);
+    assertThat(poll(ONE, LIFE - 1_500)).isEmpty();
+  }
+
+  @Test
+  void backendChangeIsReportedImmediately() {
+    poll(ONE, LIFE);
+
+    assertThat(poll(TWO, LIFE)).hasSize(1);
+    assertThat(replicatedEntry().data()).isEqualTo(shape.data().swapMarks(TWO));
+  }
+
+  @Test
+  void earlierExpiryIsReportedAfterTwoPolls() {
+    poll(ONE, LIFE);
+
+    assertThat(poll(ONE, 20_000)).isEmpty();
+    assertThat(poll(ONE, 20_000)).hasSize(1);
+    assertThat(replicatedEntry().endMs()).isEqualTo(steadyMs + 20_000);
+  }
+
+  @Test
+  void settingTheClockBackReportsNoChange() {
+    poll(ONE, LIFE);
+    long endMs = replicatedEntry().endMs();
+
+    setMs = -3_600_000;
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE - 1_000)).isEmpty();
+    steadyMs += 20_000;
+    assertThat(poll(ONE, LIFE)).hasSize(1);
+    assertThat(replicatedEntry().endMs()).isEqualTo(endMs + 21_000);
+    assertThat(replicatedEntry().lifeMs()).isEqualTo(LIFE);
+  }
+
+  @Test
+  void firstPollPrefersTheNewerOfElementAndReplicatedRecord() {
+    replicate(TWO, LIFE);
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE)).as("a packet came").hasSize(1);
+
+    map = new NftMapTracker(shape, reporter, clock, 10);
+    replicate(TWO, LIFE - 30_000);
+    assertThat(poll(ONE, LIFE)).hasSize(1);
+  }
+
+  @Test
+  void alreadyReplicatedElementIsNotReportedAgain() {
+    replicate(ONE, LIFE);
+
+    assertThat(poll(ONE, LIFE)).isEmpty();
+    steadyMs += 30_000;
+    assertThat(poll(ONE, LIFE)).hasSize(1);
+  }
+
+  @Test
+  void staleLocalElementDoesNotRestoreADeletedRecord() {
+    // The table takes the time of deletions from the host's clock.
+    steadyMs = System.currentTimeMillis();
+    replicate(ONE, LIFE - 10_000);
+    intake.apply(new Mutation.Delete(key()));
+
+    assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
+    assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE)).hasSize(1);
+  }
+
+  @Test
+  void anElementThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
+    intake.addDropWatermark(key().scope(), steadyMs);
+
+    assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
+    assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
+  void staleElementOmittedFromTheFirstListingDoesNotOverwriteANewerBackend() {
+    replicate(TWO, LIFE);
+    pollWithoutTheElement();
+
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
+  void purgedElementOmittedFromTheFirstListingIsNotAdopted() {
+    intake.addDropWatermark(key().scope(), steadyMs);
+    pollWithoutTheElement();
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
+  void staleElementOmittedFromTheFirstListingDoesNotShortenItsRecord() {
+    replicate(ONE, LIFE);
+    pollWithoutTheElement();
+
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+  }
+
+  @Test
+  void staleElementOmittedFromTheFirstListingDoesNotRestoreADeletedRecord() {
+    replicate(ONE, LIFE);
+    steadyMs = deleteRecord() + 1_000;
+    pollWithoutTheElement();
+
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(poll(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
+  void elementOmittedFromTheFirstListingIsReplicatedIfTheClusterHasNothingNewer() {
+    pollWithoutTheElement();
+    assertThat(poll(ONE, LIFE - 30_000)).as("no record").hasSize(1);
+
+    map = new NftMapTracker(shape, reporter, clock, 10);
+    pollWithoutTheElement();
+    assertThat(poll(TWO, LIFE - 10_000)).as("an older record").hasSize(1);
+  }
+
+  @Test
+  void elementRestoredLongAfterTheFirstListingIsReplicated() {
+    replicate(ONE, LIFE);
+    steadyMs = deleteRecord() + 1_000;
+    for (int i = 0; i <= NftMapTracker.STALE_CHECK_SCANS; i++) {
+      pollWithoutTheElement();
+    }
+
+    assertThat(poll(ONE, LIFE - 30_000)).hasSize(1);
+  }
+
+  @Test
+  void elementRestoredAfterItsDeletionIsReplicated() {
+    steadyMs = System.currentTimeMillis() - 10_000;
+    poll(ONE, LIFE - 30_000);
+    pollWithoutTheElement();
+    reporter.confirm();
+    assertThat(intake.table().get(key())).isNull();
+
+    assertThat(poll(ONE, LIFE - 30_000)).hasSize(1);
+  }
+
+  @Test
+  void elementRestoredBeforeItsDeletionIsCommittedIsReplicated() {
+    poll(ONE, LIFE);
+    intake.setFull(true);
+    pollWithoutTheElement();
+    intake.setFull(false);
+    assertThat(intake.table().get(key())).isNotNull();
+
+    assertThat(poll(TWO, LIFE - 30_000)).hasSize(1);
+  }
+
+  /** A look whose listing is empty. If the element is known, it is reported as deleted. */
+  private void pollWithoutTheElement() {
+    map.beginScan();
+    boolean unused = map.removeUnseen(map.unseenKeys(1, Long.MAX_VALUE));
+    map.endScan();
+  }
+
+  /** Deletes the record as another leader would, and returns the time that the table recorded. */
+  private long deleteRecord() {
+    intake.apply(new Mutation.Delete(key()));
+    return intake.table().droppedAtMs(key()).orElseThrow();
+  }
+
+  @Test
+  void deletesOnlyElementsThatALookupConfirmsAsMissing() {
+    poll(ONE, LIFE);
+    intake.clearOfferedMutations();
+    map.beginScan();
+    assertThat(map.unseenKeys(10, Long.MAX_VALUE)).containsExactly(CLIENT);
+    boolean unused = map.onElementSeen(element(ONE, LIFE), 0);
+    assertThat(map.removeUnseen(List.of(CLIENT))).isFalse();
+    assertThat(intake.offeredMutations()).isEmpty();
+
+    map.beginScan();
+    assertThat(map.removeUnseen(map.unseenKeys(10, Long.MAX_VALUE))).isTrue();
+    assertThat(intake.table().get(key())).isNull();
+    assertThat(map.has(CLIENT)).as("while the deletion is not confirmed").isTrue();
+    reporter.confirm();
+    assertThat(map.has(CLIENT)).isFalse();
+  }
+
+  @Test
+  void resyncFindsDroppedChanges() {
+    poll(ONE, LIFE);
+    intake.setFull(true);
+    steadyMs += 60_000;
+    boolean unused = map.onElementSeen(element(TWO, LIFE), 0);
+    intake.setFull(false);
+    map.requestResync();
+
+    assertThat(poll(TWO, LIFE)).hasSize(1);
+    assertThat(poll(TWO, LIFE)).isEmpty();
+    assertThat(intake.table().counts()).containsEntry(new Scope(Kind.NFT, shape.name()), 1);
+  }
+
+  @Test
+  void elementsWithoutAnExpiryAreNotReplicated() {
+    assertThat(map.onElementSeen(new Element(CLIENT, ONE, 0, 0), 0)).isFalse();
+    assertThat(map.unseenKeys(10, Long.MAX_VALUE)).isEmpty();
+    assertThat(Optional.ofNullable(intake.table().get(key()))).isEmpty();
+  }
+}

@@ -1,0 +1,54 @@
+package io.ssyncd.source.pair;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+class LegacyMasterOutageTimerTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private long now = Long.MAX_VALUE - Duration.ofSeconds(10).toNanos();
+  private final LegacyMasterOutageTimer absence =
+      new LegacyMasterOutageTimer(Duration.ofSeconds(5), now);
+
+  private void later(Duration time) {
+    now += time.toNanos();
+  }
+
+  private boolean isTooLong() {
+    return absence.isOutageLongerThan(PATIENCE, now);
+  }
+
+  /** An import waited for ever for one that closes what it accepts. */
+  @Test
+  void masterThatClosesConnectionsImmediatelyCountsAsAbsent() {
+    for (int i = 0; i < 30; i++) {
+      absence.onConnected(now);
+      absence.onDisconnected(now);
+      assertThat(absence.wasLastConnectionStable()).isFalse();
+      assertThat(isTooLong()).as("after %d s", i).isFalse();
+      later(Duration.ofSeconds(1));
+    }
+    later(Duration.ofSeconds(1));
+    absence.onConnected(now);
+    assertThat(isTooLong()).isFalse();
+    absence.onDisconnected(now);
+    assertThat(isTooLong()).isTrue();
+  }
+
+  @Test
+  void longLivedConnectionResetsTheAbsenceTimer() {
+    later(Duration.ofSeconds(20));
+    absence.onConnected(now);
+    later(Duration.ofSeconds(60));
+    absence.onDisconnected(now);
+    assertThat(absence.wasLastConnectionStable()).isTrue();
+    assertThat(isTooLong()).isFalse();
+    later(Duration.ofSeconds(29));
+    absence.onDisconnected(now);
+    assertThat(absence.wasLastConnectionStable()).as("one that could not be connected").isFalse();
+    assertThat(isTooLong()).isFalse();
+    later(Duration.ofSeconds(2));
+    assertThat(isTooLong()).isTrue();
+  }
+}

@@ -1,0 +1,36 @@
+package io.ssyncd.source.polled;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import org.junit.jupiter.api.Test;
+
+class RecentlyCreatedRecordsTest {
+  private static final HttpKey KEY = new HttpKey("f1", 0, 0, Bytes.utf8("anna"));
+  private static final long EXPIRY_MS = RecentlyCreatedRecords.EXPIRY.toMillis();
+
+  private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
+
+  private boolean isUnsettledWhenNoted(long atMs) {
+    created.onCreated(KEY, atMs);
+    return created.isUnsettled(KEY, atMs);
+  }
+
+  @Test
+  void aSessionInUseStaysSettledAndALaterOneStartsUnsettled() {
+    assertThat(isUnsettledWhenNoted(0)).isTrue();
+    for (int i = 1; i <= 4; i++) {
+      assertThat(isUnsettledWhenNoted(i * EXPIRY_MS / 2)).isFalse();
+    }
+    assertThat(isUnsettledWhenNoted(3 * EXPIRY_MS)).isTrue();
+  }
+
+  @Test
+  void theSuccessorOfADroppedSessionIsSettledButNotThatOfAnExpiredOne() {
+    created.onDeleted(KEY, 0);
+    assertThat(isUnsettledWhenNoted(1_000)).isFalse();
+    created.onExpired(KEY);
+    assertThat(isUnsettledWhenNoted(2_000)).isTrue();
+  }
+}

@@ -1,0 +1,83 @@
+package io.ssyncd.source.pound;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import org.junit.jupiter.api.Test;
+
+class PoundPendingDeletionsTest {
+  private final PoundPendingDeletions held = new PoundPendingDeletions(3);
+
+  private static HttpKey key(int service, String text) {
+    return new HttpKey("f1", 0, service, Bytes.utf8(text));
+  }
+
+  @Test
+  void deletionIsDueAtItsDeadline() {
+    held.add(key(0, "a"), 0L, 1000);
+    held.add(key(0, "b"), 0L, 2000);
+    assertThat(held.dueKeys(999)).isEmpty();
+    assertThat(held.dueKeys(1000)).containsExactly(key(0, "a"));
+    assertThat(held.dueKeys(2000)).containsExactly(key(0, "a"), key(0, "b"));
+  }
+
+  @Test
+  void aSecondDeletionDoesNotProlongTheFirst() {
+    held.add(key(0, "a"), 0L, 1000);
+    held.add(key(0, "a"), 0L, 5000);
+    assertThat(held.dueKeys(1000)).hasSize(1);
+    assertThat(held.size()).isEqualTo(1);
+  }
+
+  @Test
+  void reportedDeletionIsKeptUntilConfirmed() {
+    held.add(key(0, "a"), 0L, 1000);
+    held.markReported(key(0, "a"));
+    assertThat(held.dueKeys(1000)).isEmpty();
+    assertThat(held.unreportedCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
+    assertThat(held.unconfirmedKeys()).containsExactly(key(0, "a"));
+    held.markAllUnreported();
+    assertThat(held.dueKeys(1000)).containsExactly(key(0, "a"));
+    held.markReported(key(0, "a"));
+    held.markCommitted(key(0, "a"));
+    assertThat(held.size()).isZero();
+  }
+
+  @Test
+  void deletionBeyondTheCapacityIsCountedAndDropped() {
+    assertThat(held.add(key(0, "a"), 0L, 1)).isTrue();
+    assertThat(held.add(key(0, "b"), 0L, 1)).isTrue();
+    assertThat(held.add(key(0, "c"), 0L, 1)).isTrue();
+    assertThat(held.add(key(0, "d"), 0L, 1)).isFalse();
+    assertThat(held.add(key(0, "a"), 0L, 1)).isTrue();
+    assertThat(held.overflows()).isEqualTo(1);
+    assertThat(held.size()).isEqualTo(3);
+  }
+
+  @Test
+  void droppingAServiceKeepsOtherServicesAndReportedDeletions() {
+    held.add(key(0, "a"), 0L, 1);
+    held.add(key(0, "told"), 1L, 1);
+    held.markReported(key(0, "told"));
+    held.add(key(1, "b"), 0L, 1);
+    Mirror.ServiceId service = Mirror.ServiceId.of(key(0, "a"));
+    assertThat(held.affectedBackends(service)).containsExactly(0L, 1L);
+    held.discardUnreported(service);
+    assertThat(held.discardedCount()).isEqualTo(1);
+    assertThat(held.unreportedCount(service)).isZero();
+    assertThat(held.affectedBackends(service)).isEmpty();
+    assertThat(held.dueKeys(1)).containsExactly(key(1, "b"));
+    assertThat(held.contains(key(0, "told"))).isTrue();
+  }
+
+  @Test
+  void returningSessionCancelsItsDeletion() {
+    held.add(key(0, "a"), 0L, 1);
+    held.cancel(key(0, "a"));
+    held.cancel(key(0, "never-deleted"));
+    assertThat(held.cancelledCount()).isEqualTo(1);
+    assertThat(held.dueKeys(1)).isEmpty();
+    assertThat(held.unreportedCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
+  }
+}

@@ -1,0 +1,313 @@
+package io.ssyncd.testkit;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionTimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A test cluster of daemon processes. When a wait times out, the error shows each member's status
+ * and the end of its log. Not thread-safe, except for {@link #describeAll}.
+ */
+public final class DaemonCluster implements AutoCloseable {
+  /**
+   * Timeout for each wait on the cluster. It is generous because test machines may be overloaded.
+   */
+  public static final Duration TIMEOUT =
+      Duration.ofSeconds(Long.getLong("ssyncd.patience.seconds", 90));
+
+  /** Prefix of each member's heading in the diagnostic output. */
+  public static final String MEMBER_HEADING_PREFIX = "\n=== ";
+
+  private static final Logger log = LoggerFactory.getLogger(DaemonCluster.class);
+  private static final Duration POLL = Duration.ofMillis(20);
+  private static final Set<DaemonCluster> ALL_CLUSTERS = ConcurrentHashMap.newKeySet();
+
+  private final List<DaemonMember> members;
+
+  private DaemonCluster(List<DaemonMember> members) {
+    this.members = List.copyOf(members);
+    ALL_CLUSTERS.add(this);
+  }
+
+  static DaemonCluster of(ClusterSpec spec) {
+    List<Host> hosts = spec.hosts.isEmpty() ? Host.onLoopback(spec.names.size()) : spec.hosts;
+    if (hosts.size() != spec.names.size()) {
+      throw new IllegalArgumentException(hosts.size() + " hosts for " + spec.names);
+    }
+    if (spec.tls) {
+      makeCertificates(spec);
+    }
+    List<DaemonMember> members = new ArrayList<>();
+    for (int i = 0; i < hosts.size(); i++) {
+      String name = spec.names.get(i);
+      MemberFiles files = new MemberFiles(spec.directory.resolve(name));
+      try {
+        files.write(spec, name, hosts);
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      Optional<MovableClock> clock =
+          Optional.of(files.clockOffsetFile())
+              .filter(any -> spec.movableClocks)
+              .map(MovableClock::create);
+      Map<String, String> ofHost = clock.map(MovableClock::environment).orElse(Map.of());
+      Map<String, MemberPound> pounds = new TreeMap<>();
+      spec.farms.forEach(
+          (farm, what) ->
+              pounds.put(
+                  farm,
+                  new MemberPound(
+                      files.poundDirectory(),
+                      what,
+                      ofHost,
+                      "--moves-buffer",
+                      Boolean.toString(spec.slowPounds))));
+      Map<String, String> environment = new HashMap<>(spec.environment);
+      environment.putAll(spec.environmentOf.getOrDefault(name, Map.of()));
+      environment.putAll(ofHost);
+      members.add(new DaemonMember(name, hosts.get(i), files, pounds, environment, clock));
+    }
+    return new DaemonCluster(members);
+  }
+
+  private static void makeCertificates(ClusterSpec spec) {
+    List<String> command = new ArrayList<>();
+    command.add(Distribution.currentBuild().ssyncd().toString());
+    command.addAll(List.of("tls", "init", "--cluster", "test"));
+    command.addAll(List.of("--dir", MemberFiles.certificateDirectory(spec).toString()));
+    spec.names.forEach(name -> command.addAll(List.of("--member", name)));
+    ExternalCommand.run(command).assertSuccess();
+  }
+
+  /**
+   * Returns the status and logs of every cluster in this JVM whose files still exist. Closed
+   * clusters are included, because a failing test may already have closed its cluster.
+   */
+  public static String describeAll() {
+    ALL_CLUSTERS.removeIf(cluster -> !cluster.filesExist());
+    return ALL_CLUSTERS.stream().map(DaemonCluster::describe).collect(Collectors.joining());
+  }
+
+  private boolean filesExist() {
+    return members.stream().allMatch(member -> Files.exists(member.directory()));
+  }
+
+  /** Returns all members, in the order of the cluster specification. */
+  public List<DaemonMember> members() {
+    return members;
+  }
+
+  /** Returns the member with the given name, or throws if there is none. */
+  public DaemonMember member(String name) {
+    return members.stream()
+        .filter(member -> member.name().equals(name))
+        .findFirst()
+        .orElseThrow(() -> new IllegalArgumentException("no member " + name));
+  }
+
+  /** Returns the members whose daemons are running and not suspended. */
+  public List<DaemonMember> running() {
+    return members.stream().filter(DaemonMember::isActive).toList();
+  }
+
+  /** Starts the Pound of each configured farm on every member, unless it is already running. */
+  public DaemonCluster startPounds() {
+    members.stream()
+        .flatMap(member -> member.pounds().values().stream())
+        .filter(pound -> !pound.isAlive())
+        .forEach(MemberPound::start);
+    return this;
+  }
+
+  /** Starts every daemon that is not running, without waiting for startup. */
+  public DaemonCluster start() {
+    members.stream().filter(member -> !member.isAlive()).forEach(DaemonMember::start);
+    return this;
+  }
+
+  /** Starts the daemons of the named members, without waiting for startup. */
+  public DaemonCluster start(String... names) {
+    for (String name : names) {
+      member(name).start();
+    }
+    return this;
+  }
+
+  /** Returns why this machine cannot simulate wall clock changes, or empty if it can. */
+  public static Optional<String> movableClocksUnavailableReason() {
+    return MovableClock.unavailableReason();
+  }
+
+  /**
+   * Shifts the wall clock of a member's running daemon and Pounds forward or backward. Requires
+   * {@link ClusterSpec#movableClocks}.
+   */
+  public void shiftClock(DaemonMember member, Duration by) {
+    member.clock().shift(by);
+  }
+
+  /**
+   * Restarts the killed member's Pound if none of the farm's Pounds sends session events any more.
+   * Killing a daemon can stop its Pound's events until that Pound restarts, and if all Pounds are
+   * affected no member can ingest sessions.
+   */
+  public void restartPoundIfNoneSendsEvents(DaemonMember victim) {
+    victim
+        .pounds()
+        .forEach(
+            (farm, pound) -> {
+              List<MemberPound> alive =
+                  members.stream()
+                      .map(member -> member.pound(farm))
+                      .filter(MemberPound::isAlive)
+                      .toList();
+              if (pound.isAlive()
+                  && alive.stream().allMatch(MemberPound::hasStoppedSendingEvents)) {
+                log.info("all Pounds of {} are deaf: that of {} is restarted", farm, victim.name());
+                pound.kill();
+                pound.start();
+              }
+            });
+  }
+
+  /** Sends SIGKILL to every running daemon. */
+  public void killAll() {
+    members.stream().filter(DaemonMember::isAlive).forEach(DaemonMember::kill);
+  }
+
+  /**
+   * Waits until all running members agree on a leader and that leader is in the state INGESTING.
+   * Returns the leader.
+   */
+  public DaemonMember awaitLeader() {
+    return await("a leader that ingests, known to all", this::agreedLeader);
+  }
+
+  /** Waits for a leader and returns the other running members. */
+  public List<DaemonMember> followers() {
+    DaemonMember leader = awaitLeader();
+    return running().stream().filter(member -> member != leader).toList();
+  }
+
+  private Optional<DaemonMember> agreedLeader() {
+    List<JsonNode> statuses = statuses();
+    Set<String> leaders =
+        statuses.stream().map(s -> s.path("leader").asText("")).collect(Collectors.toSet());
+    if (statuses.size() != running().size() || leaders.size() != 1) {
+      return Optional.empty();
+    }
+    return running().stream()
+        .filter(member -> leaders.contains(member.name()))
+        .filter(
+            member ->
+                member
+                    .status()
+                    .filter(s -> s.path("state").asText().equals("INGESTING"))
+                    .isPresent())
+        .findFirst();
+  }
+
+  /** Waits until all running members have the same applied index, record counts and digest. */
+  public JsonNode awaitConvergence() {
+    return await("equal counts and digests at one index", () -> statusIfConverged(statuses()));
+  }
+
+  /**
+   * Waits until all running members have identical state with the given number of sessions for the
+   * farm.
+   */
+  public JsonNode awaitSessions(String farm, int count) {
+    return awaitCount("http", farm, count);
+  }
+
+  /**
+   * Waits until all running members have identical state with the given number of records in one
+   * farm, table or map.
+   */
+  public JsonNode awaitCount(String kind, String scope, int count) {
+    return await(
+        count + " records of " + kind + " " + scope + " in all equal tables",
+        () ->
+            statusIfConverged(statuses())
+                .filter(s -> s.path("sessions").path(kind).path(scope).asInt() == count));
+  }
+
+  private Optional<JsonNode> statusIfConverged(List<JsonNode> statuses) {
+    boolean all = statuses.size() == running().size() && !statuses.isEmpty();
+    long different =
+        statuses.stream()
+            .map(s -> s.path("appliedIndex") + " " + s.path("digest") + " " + s.path("sessions"))
+            .distinct()
+            .count();
+    return all && different == 1 ? Optional.of(statuses.get(0)) : Optional.empty();
+  }
+
+  /** Returns the status of each running member that responds. */
+  public List<JsonNode> statuses() {
+    return running().stream().flatMap(member -> member.status().stream()).toList();
+  }
+
+  /** Polls until the condition is true, or fails with diagnostics after the timeout. */
+  public void awaitThat(String what, BooleanSupplier condition) {
+    await(what, () -> condition.getAsBoolean() ? Optional.of(what) : Optional.empty());
+  }
+
+  /**
+   * Polls until the supplier returns a value. Polling takes at most about half of the time, because
+   * a poll may start programs and the daemons need the CPU.
+   *
+   * @param what describes the awaited condition in the {@link AssertionError}
+   */
+  public <T> T await(String what, Supplier<Optional<T>> probe) {
+    AtomicLong tookNanos = new AtomicLong();
+    Callable<Optional<T>> timed =
+        () -> {
+          long from = System.nanoTime();
+          Optional<T> found = probe.get();
+          // Cap the delay, so that one slow poll of a starting daemon does not use up the timeout.
+          tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
+          return found;
+        };
+    try {
+      return Awaitility.await()
+          .pollInSameThread()
+          .atMost(TIMEOUT)
+          .pollInterval((pollCount, before) -> POLL.plusNanos(tookNanos.get()))
+          .pollDelay(Duration.ZERO)
+          .until(timed, Optional::isPresent)
+          .orElseThrow();
+    } catch (ConditionTimeoutException e) {
+      throw new AssertionError("not within " + TIMEOUT + ": " + what + describe(), e);
+    }
+  }
+
+  /** Returns every member's status and the end of its log, for failure messages. */
+  public String describe() {
+    return members.stream().map(DaemonMember::describe).collect(Collectors.joining());
+  }
+
+  /** Kills all daemons and Pounds that are still running. */
+  @Override
+  public void close() {
+    members.forEach(DaemonMember::close);
+  }
+}

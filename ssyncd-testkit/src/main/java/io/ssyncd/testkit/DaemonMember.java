@@ -1,0 +1,281 @@
+package io.ssyncd.testkit;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member of a test cluster, with its files, its simulated Pounds and its daemon process. Not
+ * thread-safe.
+ */
+public final class DaemonMember implements AutoCloseable {
+  private final String name;
+  private final Host host;
+  private final MemberFiles files;
+  private final Map<String, String> environment;
+  private final Map<String, MemberPound> pounds;
+  private final Optional<MovableClock> clock;
+  private @Nullable DaemonProcess daemon;
+  private @Nullable Distribution installed;
+  private boolean suspended;
+
+  DaemonMember(
+      String name,
+      Host host,
+      MemberFiles files,
+      Map<String, MemberPound> pounds,
+      Map<String, String> environment,
+      Optional<MovableClock> clock) {
+    this.name = name;
+    this.host = host;
+    this.files = files;
+    this.pounds = Map.copyOf(pounds);
+    this.environment = Map.copyOf(environment);
+    this.clock = clock;
+  }
+
+  /** Returns the member's name as it appears in the configuration. */
+  public String name() {
+    return name;
+  }
+
+  /** Returns the host on which the member runs. */
+  public Host host() {
+    return host;
+  }
+
+  /** Returns the directory that contains all of the member's files. */
+  public Path directory() {
+    return files.directory();
+  }
+
+  /** Returns the path of the member's ssyncd.conf. */
+  public Path config() {
+    return files.config();
+  }
+
+  /** Returns the directory that holds the member's Raft log. */
+  public Path dataDirectory() {
+    return files.data();
+  }
+
+  /** Returns the path of the daemon's control socket. */
+  public Path controlSocket() {
+    return files.control();
+  }
+
+  /** Returns the path of the track file that the daemon writes for keepalived. */
+  public Path trackFile() {
+    return files.trackFile();
+  }
+
+  /** Returns the session socket path of the farm's Pound, whether or not Pound is running. */
+  public Path poundSocket(String farm) {
+    return files.poundDirectory().resolve("ssync_" + farm + ".socket");
+  }
+
+  /** Returns the path of this member's copy of the farm's pound.cfg. */
+  public Path poundConfig(String farm) {
+    return files.poundConfig(farm);
+  }
+
+  /** Returns the member's Pound for a configured farm, whether or not it is running. */
+  public MemberPound pound(String farm) {
+    MemberPound pound = pounds.get(farm);
+    if (pound == null) {
+      throw new IllegalArgumentException(name + " has no farm " + farm);
+    }
+    return pound;
+  }
+
+  /** Returns the member's Pounds, indexed by farm name. */
+  public Map<String, MemberPound> pounds() {
+    return pounds;
+  }
+
+  MovableClock clock() {
+    return clock.orElseThrow(() -> new IllegalStateException(name + " has its machine's clock"));
+  }
+
+  /**
+   * Selects the ssyncd distribution for this member; the default is the current build. It applies
+   * to ssyncdctl immediately and to the daemon from its next start.
+   */
+  public void install(Distribution distribution) {
+    installed = distribution;
+  }
+
+  private Distribution installed() {
+    return installed == null ? Distribution.currentBuild() : installed;
+  }
+
+  /** Starts the member's daemon without waiting for it to become ready. */
+  public DaemonMember start() {
+    if (daemon != null && daemon.isAlive()) {
+      throw new IllegalStateException(name + " runs");
+    }
+    daemon =
+        DaemonProcess.start(installed(), host.commandPrefix(), config(), environment, files.log());
+    suspended = false;
+    return this;
+  }
+
+  /** Returns the most recently started daemon process, which may have exited. */
+  public DaemonProcess daemon() {
+    if (daemon == null) {
+      throw new IllegalStateException(name + " was never started");
+    }
+    return daemon;
+  }
+
+  /** Returns whether the daemon process exists, even if it is suspended. */
+  public boolean isAlive() {
+    return daemon != null && daemon.isAlive();
+  }
+
+  /** Kills the daemon with SIGKILL. */
+  public void kill() {
+    daemon().kill();
+  }
+
+  /** Kills the daemon and its Pounds with SIGKILL, to simulate a power failure. */
+  public void losePower() {
+    daemon().kill();
+    pounds.values().stream().filter(MemberPound::isAlive).forEach(MemberPound::kill);
+  }
+
+  /** Suspends the daemon with SIGSTOP until {@link #resume}, to simulate a hung host. */
+  public void suspend() {
+    daemon().suspend();
+    suspended = true;
+  }
+
+  /** Resumes the daemon with SIGCONT. */
+  public void resume() {
+    daemon().resume();
+    suspended = false;
+  }
+
+  /** Returns whether the daemon is running and not suspended. */
+  public boolean isActive() {
+    return isAlive() && !suspended;
+  }
+
+  /** Stops the daemon with SIGTERM and returns its exit code. */
+  public int stop() {
+    return daemon().terminate();
+  }
+
+  /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
+  public ExternalCommand.Result runCtl(String... args) {
+    List<String> command = new ArrayList<>(host.commandPrefix());
+    command.add(installed().ssyncdctl().toString());
+    command.add("--socket");
+    command.add(controlSocket().toString());
+    command.addAll(List.of(args));
+    return ExternalCommand.run(command);
+  }
+
+  /**
+   * Sends a request directly to the daemon's control socket.
+   *
+   * @throws IOException if the daemon does not respond
+   */
+  public ControlCall.Reply sendRequest(ObjectNode request) throws IOException {
+    return ControlCall.send(controlSocket(), request);
+  }
+
+  /**
+   * Returns the daemon's status from the control socket, or empty if the daemon does not respond.
+   */
+  public Optional<JsonNode> status() {
+    try {
+      return isActive()
+          ? Optional.of(sendRequest(ControlCall.request("status")).result())
+          : Optional.empty();
+    } catch (IOException absent) {
+      return Optional.empty();
+    }
+  }
+
+  /** Returns the member's Raft address as {@code host:port}. */
+  public String address() {
+    return host.address() + ":" + Host.PORT;
+  }
+
+  /** Deletes the data directory, to simulate a newly installed host. The daemon must be stopped. */
+  public void deleteDataDirectory() {
+    if (isAlive()) {
+      throw new IllegalStateException(name + " runs");
+    }
+    try (Stream<Path> all = Files.walk(dataDirectory())) {
+      for (Path one : all.sorted(Comparator.reverseOrder()).toList()) {
+        Files.delete(one);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns whether the member's status contains a warning with the given code. */
+  public boolean hasWarning(String code) {
+    return status()
+        .filter(
+            status ->
+                StreamSupport.stream(status.path("warnings").spliterator(), false)
+                    .anyMatch(warning -> warning.path("code").asText().equals(code)))
+        .isPresent();
+  }
+
+  /** Replaces text in the member's configuration file. The daemon is not reloaded or restarted. */
+  public void reconfigure(String before, String after) {
+    try {
+      String text = Files.readString(config());
+      if (!text.contains(before)) {
+        throw new IllegalArgumentException(config() + " does not say " + before);
+      }
+      Files.writeString(config(), text.replace(before, after));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns the log output of the member's daemon across all restarts. */
+  public String output() {
+    return daemon().output();
+  }
+
+  /** Returns the member's status and the end of its log, for failure messages. */
+  public String describe() {
+    String state =
+        isAlive()
+            ? status().map(JsonNode::toString).orElse("runs, but does not answer")
+            : "does not run";
+    return DaemonCluster.MEMBER_HEADING_PREFIX
+        + name
+        + " at "
+        + host.address()
+        + ": "
+        + state
+        + DaemonProcess.tail(files.log(), 40);
+  }
+
+  @Override
+  public void close() {
+    if (daemon != null) {
+      daemon.close();
+    }
+    pounds.values().forEach(MemberPound::close);
+  }
+}

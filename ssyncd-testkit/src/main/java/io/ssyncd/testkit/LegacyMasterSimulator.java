@@ -1,0 +1,334 @@
+package io.ssyncd.testkit;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Simulates the master of a legacy C++ ssyncd pair, based on captured traffic (test vectors 50 and
+ * 51). It responds to a hello with a full dump and then streams updates. The dump has xt_recent
+ * entries before sessions, in the C++ map order, and no end marker. Like the C++ ssyncd, it sends
+ * only the low 8 bits of ids, and garbage ids in a CLEAR frame. Thread-safe.
+ */
+public final class LegacyMasterSimulator implements AutoCloseable {
+  private static final byte[] HELLO = ProtocolCaptures.bytes("50");
+  private static final int CHUNK_BYTES = 1400;
+
+  private final InetAddress address;
+  private final int port;
+  private final SortedMap<String, byte[]> sessions = new TreeMap<>();
+  private final SortedMap<String, byte[]> entries = new TreeMap<>();
+  private final Set<Socket> backups = new HashSet<>();
+  private ServerSocket server;
+  private long breakAfter = -1;
+  private int singleBytes;
+  private int hellos;
+
+  private LegacyMasterSimulator(String address) throws IOException {
+    this.address = InetAddress.getByName(address);
+    this.server = new ServerSocket();
+    server.bind(new InetSocketAddress(this.address, 0));
+    this.port = server.getLocalPort();
+    accept();
+  }
+
+  /** Starts a simulated master on a free port of the given address. */
+  public static LegacyMasterSimulator listenOn(String address) {
+    try {
+      return new LegacyMasterSimulator(address);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns the listening address as {@code address:port}. */
+  public String hostAndPort() {
+    return address.getHostAddress() + ":" + port;
+  }
+
+  /** Returns the total number of hello frames (full dump requests) received from backups. */
+  public synchronized int helloCount() {
+    return hellos;
+  }
+
+  /** Truncates the next dump after the given number of bytes and closes its connection. */
+  public synchronized LegacyMasterSimulator disconnectAfterBytes(long bytes) {
+    breakAfter = bytes;
+    return this;
+  }
+
+  /** Sends the given number of leading bytes of every dump one byte at a time. */
+  public synchronized LegacyMasterSimulator sendFirstBytesSingly(int bytes) {
+    singleBytes = bytes;
+    return this;
+  }
+
+  /** Closes the listening socket and all connections, to simulate a host failure. */
+  public synchronized void goOffline() {
+    try {
+      server.close();
+      for (Socket backup : backups) {
+        backup.close();
+      }
+      backups.clear();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Resumes listening on the same port. */
+  public synchronized void goOnline() {
+    try {
+      server = new ServerSocket();
+      server.setReuseAddress(true);
+      server.bind(new InetSocketAddress(address, port));
+      accept();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Adds or refreshes a session and sends the change to all backups. */
+  public synchronized LegacyMasterSimulator putSession(
+      String farm, int listener, int service, int backend, String key, String ip, long seconds) {
+    byte[] add = sessionFrame(2, farm, listener, service, backend, key, ip, seconds);
+    boolean isNew = sessions.put(sessionMapKey(farm, listener, service, key), add) == null;
+    broadcast(isNew ? add : sessionFrame(4, farm, listener, service, backend, key, ip, seconds));
+    return this;
+  }
+
+  /** Deletes a session and sends the deletion to all backups. */
+  public synchronized LegacyMasterSimulator deleteSession(
+      String farm, int listener, int service, String key) {
+    if (sessions.remove(sessionMapKey(farm, listener, service, key)) != null) {
+      broadcast(sessionFrame(3, farm, listener, service, 0, key, null, 0));
+    }
+    return this;
+  }
+
+  /**
+   * Deletes all of a farm's sessions and sends a CLEAR frame, as the C++ ssyncd does when its Pound
+   * connects or disconnects.
+   */
+  public synchronized LegacyMasterSimulator clear(String farm) {
+    sessions.keySet().removeIf(place -> place.startsWith(farm + "\0"));
+    broadcast(clearFrame(farm));
+    return this;
+  }
+
+  public synchronized int sessionCount() {
+    return sessions.size();
+  }
+
+  /** Adds or updates an xt_recent entry and sends the change to all backups. */
+  public synchronized LegacyMasterSimulator putRecentEntry(
+      String table, String ip, int ttl, int index, long... jiffies) {
+    byte[] update = recentFrame(1, table, ip, ttl, index, jiffies);
+    entries.put(table + "\0" + ip, update);
+    broadcast(update);
+    return this;
+  }
+
+  /** Deletes an xt_recent entry and sends the deletion to all backups. */
+  public synchronized LegacyMasterSimulator deleteRecentEntry(String table, String ip) {
+    if (entries.remove(table + "\0" + ip) != null) {
+      broadcast(recentFrame(2, table, ip, 0, 0));
+    }
+    return this;
+  }
+
+  /** Returns the number of stored xt_recent entries. */
+  public synchronized int recentEntryCount() {
+    return entries.size();
+  }
+
+  /** Sends arbitrary bytes to all connected backups. */
+  public synchronized void broadcast(byte[] bytes) {
+    backups.removeIf(
+        backup -> {
+          try {
+            backup.getOutputStream().write(bytes);
+            return false;
+          } catch (IOException gone) {
+            return true;
+          }
+        });
+  }
+
+  private void accept() {
+    ServerSocket now = server;
+    Thread thread =
+        new Thread(
+            () -> {
+              while (!now.isClosed()) {
+                try {
+                  Socket backup = now.accept();
+                  backup.setTcpNoDelay(true);
+                  Thread serving = new Thread(() -> serve(backup), "old-master-backup");
+                  serving.setDaemon(true);
+                  serving.start();
+                } catch (IOException closed) {
+                  return;
+                }
+              }
+            },
+            "old-master");
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  private void serve(Socket backup) {
+    try {
+      byte[] hello = backup.getInputStream().readNBytes(HELLO.length);
+      if (!Arrays.equals(hello, HELLO)) {
+        throw new AssertionError("no hello of a backup: " + Arrays.toString(hello));
+      }
+      synchronized (this) {
+        hellos++;
+        dump(backup);
+        backups.add(backup);
+      }
+    } catch (IOException gone) {
+      synchronized (this) {
+        backups.remove(backup);
+      }
+    }
+  }
+
+  private void dump(Socket backup) throws IOException {
+    ByteArrayOutputStream all = new ByteArrayOutputStream();
+    for (byte[] entry : entries.values()) {
+      all.writeBytes(entry);
+    }
+    for (byte[] session : sessions.values()) {
+      all.writeBytes(session);
+    }
+    byte[] bytes = all.toByteArray();
+    int end = breakAfter < 0 ? bytes.length : (int) Math.min(breakAfter, bytes.length);
+    breakAfter = -1;
+    OutputStream out = backup.getOutputStream();
+    for (int at = 0; at < end; ) {
+      int part = at < singleBytes ? 1 : Math.min(CHUNK_BYTES, end - at);
+      out.write(bytes, at, part);
+      at += part;
+    }
+    if (end < bytes.length) {
+      backup.close();
+      throw new IOException("broken off");
+    }
+  }
+
+  private static String sessionMapKey(String farm, int listener, int service, String key) {
+    return "%s\0%010d\0%010d\0%s".formatted(farm, listener, service, key);
+  }
+
+  /**
+   * Builds a CLEAR frame for the farm. Its ids are the garbage values captured from the C++ ssyncd.
+   */
+  private static byte[] clearFrame(String farm) {
+    byte[] captured = Arrays.copyOf(ProtocolCaptures.bytes("51"), 22);
+    FrameBuilder frame = new FrameBuilder(6).u8(0).lengthPrefixed(farm);
+    frame.bytes(Arrays.copyOfRange(captured, 9, 22));
+    return frame.build();
+  }
+
+  /** Encodes a session frame as the C++ ssyncd does. */
+  public static byte[] sessionFrame(
+      int action,
+      String farm,
+      int listener,
+      int service,
+      int backend,
+      String key,
+      @Nullable String ip,
+      long seconds) {
+    FrameBuilder frame = new FrameBuilder(6).u8(action).lengthPrefixed(farm);
+    frame.id(listener).id(service).id(backend).lengthPrefixed(key);
+    if (ip != null) {
+      frame.lengthPrefixed(ip).u64(seconds);
+    }
+    return frame.build();
+  }
+
+  /**
+   * Encodes an xt_recent frame as the C++ ssyncd does. The table name's length includes a NUL that
+   * is not sent.
+   */
+  public static byte[] recentFrame(
+      int action, String table, String ip, int ttl, int index, long... jiffies) {
+    FrameBuilder frame = new FrameBuilder(4).u8(action).u8(1);
+    for (String part : ip.split("\\.", -1)) {
+      frame.u8(Integer.parseInt(part));
+    }
+    if (action == 1) {
+      frame.u8(index).u8(ttl).u8(jiffies.length);
+      for (long stamp : jiffies) {
+        frame.u64(stamp);
+      }
+    }
+    return frame.u8(table.length() + 1).bytes(FrameBuilder.latin1(table)).build();
+  }
+
+  @Override
+  public void close() {
+    goOffline();
+  }
+
+  /** Builds the bytes of one legacy protocol frame. */
+  private static final class FrameBuilder {
+    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+
+    FrameBuilder(int type) {
+      u8(0xef).u8(0xab).u8(type).u8(0).u8(0);
+    }
+
+    static byte[] latin1(String text) {
+      return text.getBytes(StandardCharsets.ISO_8859_1);
+    }
+
+    FrameBuilder u8(int value) {
+      out.write(value);
+      return this;
+    }
+
+    FrameBuilder bytes(byte[] bytes) {
+      out.writeBytes(bytes);
+      return this;
+    }
+
+    FrameBuilder lengthPrefixed(String text) {
+      return u8(text.length()).bytes(latin1(text));
+    }
+
+    /** Appends a 32-bit id with only its low byte set, which reproduces a bug of the C++ ssyncd. */
+    FrameBuilder id(int id) {
+      return u8(id).u8(0).u8(0).u8(0);
+    }
+
+    FrameBuilder u64(long value) {
+      for (int i = 0; i < Long.BYTES; i++) {
+        u8((int) (value >>> 8 * i));
+      }
+      return this;
+    }
+
+    byte[] build() {
+      byte[] bytes = out.toByteArray();
+      bytes[3] = (byte) bytes.length;
+      bytes[4] = (byte) (bytes.length >> 8);
+      return bytes;
+    }
+  }
+}

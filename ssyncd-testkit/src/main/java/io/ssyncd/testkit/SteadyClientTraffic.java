@@ -1,0 +1,70 @@
+package io.ssyncd.testkit;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Sends a steady stream of new clients of one farm to the Pounds of all members. Every Pound
+ * creates sessions, and the followers' sessions are merged unless {@code http.adopt = never}. Not
+ * thread-safe.
+ */
+public final class SteadyClientTraffic {
+  private static final int LONGER_THAN_ANY_TEST_SECONDS = 3600;
+
+  private final DaemonCluster cluster;
+  private final String farm;
+  private final int perSecond;
+  private final Map<String, Integer> rounds = new HashMap<>();
+  private final Set<String> membersWithTraffic = new HashSet<>();
+
+  /**
+   * Creates the traffic generator without starting it.
+   *
+   * @param perSecond new clients per second at each Pound
+   */
+  public SteadyClientTraffic(DaemonCluster cluster, String farm, int perSecond) {
+    this.cluster = cluster;
+    this.farm = farm;
+    this.perSecond = perSecond;
+  }
+
+  /**
+   * Starts traffic at every running Pound. The session keys start with the prefix that {@link
+   * #keyPrefix} returns.
+   */
+  public void start() {
+    for (DaemonMember member : cluster.members()) {
+      if (member.pound(farm).isAlive()) {
+        membersWithTraffic.add(member.name());
+        rounds.merge(member.name(), 1, Integer::sum);
+        sendRateCommand(member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, keyPrefix(member));
+      }
+    }
+  }
+
+  /** Returns the session key prefix of the traffic most recently started at the member's Pound. */
+  public String keyPrefix(DaemonMember member) {
+    return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
+  }
+
+  /** Stops the traffic at all members. */
+  public void stop() {
+    cluster.members().forEach(this::stop);
+  }
+
+  /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
+  public void stop(DaemonMember member) {
+    if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
+      // A new rate command cancels the previous one, and a duration of zero ends it after one
+      // request.
+      sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
+      member.pound(farm).command("wait");
+    }
+  }
+
+  private void sendRateCommand(DaemonMember member, int each, int seconds, String prefix) {
+    member.pound(farm).command("rate " + each + " " + seconds + " " + prefix);
+  }
+}

@@ -1,0 +1,92 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates Pound sessions through the VIP, over persistent connections and without tracking them.
+ */
+final class BulkSessionGenerator {
+  private static final int CONNECTIONS = 4;
+  private static final int TIMEOUT_MILLIS = 2000;
+  private static final long RECONNECT_MILLIS = 100;
+  private static final AtomicLong KEYS = new AtomicLong();
+
+  private final AtomicLong started = new AtomicLong();
+  private final AtomicLong created = new AtomicLong();
+  private final AtomicLong failed = new AtomicLong();
+  private final long startNanos = System.nanoTime();
+  private final int count;
+  private final int perSecond;
+  private final Duration limit;
+
+  /** The numbers of requests that were served and that failed. */
+  record Result(long created, long failed) {}
+
+  private BulkSessionGenerator(int count, int perSecond, Duration limit) {
+    this.count = count;
+    this.perSecond = perSecond;
+    this.limit = limit;
+  }
+
+  /**
+   * Sends requests with new cookies, at most at the given rate. Returns after the count or the time
+   * limit.
+   */
+  static Result create(NetworkNamespace clientHost, int count, int perSecond, Duration limit)
+      throws IOException, InterruptedException {
+    BulkSessionGenerator load = new BulkSessionGenerator(count, perSecond, limit);
+    ExecutorService threads = Executors.newFixedThreadPool(CONNECTIONS);
+    try {
+      return clientHost.call(
+          () -> {
+            Callable<Void> sender = load::sendRequests;
+            for (Future<Void> each : threads.invokeAll(Collections.nCopies(CONNECTIONS, sender))) {
+              each.get();
+            }
+            return new Result(load.created.get(), load.failed.get());
+          });
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  private @Nullable Void sendRequests() throws InterruptedException {
+    while (shouldContinue()) {
+      try (Socket socket = new Socket()) {
+        socket.setSoTimeout(TIMEOUT_MILLIS);
+        socket.connect(
+            new InetSocketAddress(MishapFarms.VIP, FarmKind.HTTP.port()), TIMEOUT_MILLIS);
+        BufferedReader in = HttpMessages.reader(socket);
+        while (shouldContinue()) {
+          long due = startNanos + started.getAndIncrement() * 1_000_000_000L / perSecond;
+          TimeUnit.NANOSECONDS.sleep(due - System.nanoTime());
+          String cookie = "bulk" + KEYS.incrementAndGet();
+          socket.getOutputStream().write(HttpMessages.request(MishapFarms.BULK_PATH, cookie, true));
+          String unused = HttpMessages.readBody(in);
+          created.incrementAndGet();
+        }
+      } catch (IOException e) {
+        failed.incrementAndGet();
+        Thread.sleep(RECONNECT_MILLIS);
+      }
+    }
+    return null;
+  }
+
+  private boolean shouldContinue() {
+    return started.get() < count && Wait.since(startNanos).compareTo(limit) < 0;
+  }
+}

@@ -1,0 +1,28 @@
+package io.ssyncd.testkit.mishap;
+
+import java.util.Locale;
+
+/** A kind of sticky session. Each kind has its own farm behind a port of the VIP. */
+enum FarmKind {
+  /** Pound, which identifies a client by a cookie. */
+  HTTP(80),
+  /** An nftables map, which identifies a client by its address. */
+  NFT(81),
+  /** One xt_recent table for each backend, which identifies a client by its address. */
+  RECENT(82);
+
+  private final int port;
+
+  FarmKind(int port) {
+    this.port = port;
+  }
+
+  int port() {
+    return port;
+  }
+
+  @Override
+  public String toString() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}

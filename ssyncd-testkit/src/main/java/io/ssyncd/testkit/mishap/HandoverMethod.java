@@ -1,0 +1,62 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Optional;
+
+/** A way in which the serving balancer loses its role. */
+enum HandoverMethod {
+  SWITCH,
+  DRAIN,
+  MAINTENANCE,
+  CRASH,
+  FLAP;
+
+  boolean isPlanned() {
+    return this != CRASH && this != FLAP;
+  }
+
+  /**
+   * Starts the handover.
+   *
+   * @param standby the member that asks for leadership in a switch
+   * @return why the command failed; empty if it succeeded
+   */
+  Optional<String> apply(Balancer leader, Balancer standby)
+      throws IOException, InterruptedException {
+    return switch (this) {
+      case SWITCH -> standby.daemon().runCommand("switch", "master");
+      case DRAIN -> leader.daemon().runCommand("drain", "");
+      case MAINTENANCE -> leader.daemon().runCommand("maintenance", "on");
+      case CRASH -> {
+        leader.powerOff();
+        yield Optional.empty();
+      }
+      case FLAP -> {
+        leader.flapLink(Duration.ofSeconds(1));
+        yield Optional.empty();
+      }
+    };
+  }
+
+  /** Returns the former leader to service. */
+  void undo(Balancer leader) throws IOException, InterruptedException {
+    switch (this) {
+      case DRAIN -> leader.daemon().restart();
+      case CRASH -> leader.boot();
+      case MAINTENANCE -> {
+        Optional<String> failure = leader.daemon().runCommand("maintenance", "off");
+        if (failure.isPresent()) {
+          throw new IOException(failure.get());
+        }
+      }
+      case SWITCH, FLAP -> {}
+    }
+  }
+
+  @Override
+  public String toString() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,289 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Clients that reach all three farms through the VIP, with one connection for each request. Regular
+ * clients send requests throughout. New clients send one request, and more only in {@link
+ * #requestAll}. Times are readings of {@link System#nanoTime}.
+ *
+ * <p>A thread inherits the network namespace of its creator. Only threads inside the client
+ * namespace may therefore submit work to the pool.
+ */
+final class MishapClientTraffic implements AutoCloseable {
+  static final int REGULAR_CLIENTS_PER_KIND = 30;
+
+  /** The time between two requests of regular clients of one kind. */
+  private static final long PROBE_MILLIS = 100;
+
+  private static final int CONNECT_TIMEOUT_MILLIS = 900;
+  private static final int READ_TIMEOUT_MILLIS = 2000;
+  private static final int PARALLEL_REQUESTS = 6;
+
+  /** Keeps each xt_recent table well below the kernel's default limit of 100 entries. */
+  private static final int MAX_NEW_RECENT_CLIENTS = 180;
+
+  private static final int NEW_RECENT_CLIENTS_PER_SECOND = 5;
+
+  /**
+   * Records that a client reached a different backend than in its previous request.
+   *
+   * @param assignedAt the {@link System#nanoTime} at which the client first reached the previous
+   *     backend
+   */
+  record BackendChange(
+      FarmKind kind, String client, boolean regular, long assignedAt, long movedAt) {}
+
+  private static final class Client {
+    final FarmKind kind;
+    final String address;
+    final boolean regular;
+
+    /** Held during a request, so that responses are recorded in order. Guards the fields below. */
+    final ReentrantLock lock = new ReentrantLock();
+
+    volatile @Nullable String backend;
+    long assignedAt;
+
+    Client(FarmKind kind, String address, boolean regular) {
+      this.kind = kind;
+      this.address = address;
+      this.regular = regular;
+    }
+  }
+
+  private final NetworkNamespace host;
+  private final ExecutorService requests = Executors.newCachedThreadPool();
+  private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+  private final AtomicInteger addresses = new AtomicInteger();
+  private final List<Client> regularClients = new ArrayList<>();
+  private final Queue<Client> newClients = new ConcurrentLinkedQueue<>();
+  private final Queue<BackendChange> moves = new ConcurrentLinkedQueue<>();
+  private final List<ScheduledFuture<?>> arrivals = new ArrayList<>();
+  private final ServiceInterruptionTracker interruptions = new ServiceInterruptionTracker();
+
+  MishapClientTraffic(NetworkNamespace host) {
+    this.host = host;
+    for (FarmKind kind : FarmKind.values()) {
+      for (int i = 0; i < REGULAR_CLIENTS_PER_KIND; i++) {
+        regularClients.add(new Client(kind, nextAddress(), true));
+      }
+    }
+  }
+
+  private String nextAddress() {
+    return MishapFarms.clientAddress(addresses.getAndIncrement());
+  }
+
+  /** Starts the continuous requests of the regular clients. */
+  void start() throws IOException, InterruptedException {
+    for (FarmKind kind : FarmKind.values()) {
+      List<Client> clients = regularClients.stream().filter(each -> each.kind == kind).toList();
+      Deque<Client> turns = new ArrayDeque<>();
+      ScheduledFuture<?> unused =
+          scheduleInClientNamespace(
+              PROBE_MILLIS,
+              () -> {
+                if (turns.isEmpty()) {
+                  turns.addAll(shuffled(clients));
+                }
+                Client client = turns.remove();
+                if (!client.lock.isLocked()) {
+                  requestInBackground(client);
+                }
+              });
+    }
+  }
+
+  /**
+   * Returns the clients in random order. In a fixed order, round-robin balancing could assign every
+   * lost session its old backend and hide the loss.
+   */
+  private static List<Client> shuffled(List<Client> clients) {
+    List<Client> copy = new ArrayList<>(clients);
+    Collections.shuffle(copy);
+    return copy;
+  }
+
+  private ScheduledFuture<?> scheduleInClientNamespace(long millis, Runnable task)
+      throws IOException, InterruptedException {
+    return host.call(() -> timer.scheduleWithFixedDelay(task, 0, millis, TimeUnit.MILLISECONDS));
+  }
+
+  /**
+   * Starts creating new clients at this rate for each farm. The xt_recent farm gets fewer clients,
+   * because its tables hold only 100 entries.
+   */
+  void startNewClients(int perSecond) throws IOException, InterruptedException {
+    for (FarmKind kind : FarmKind.values()) {
+      boolean limited = kind == FarmKind.RECENT;
+      int rate = limited ? Math.min(perSecond, NEW_RECENT_CLIENTS_PER_SECOND) : perSecond;
+      AtomicInteger count = new AtomicInteger();
+      arrivals.add(
+          scheduleInClientNamespace(
+              1000 / rate,
+              () -> {
+                if (!limited || count.incrementAndGet() <= MAX_NEW_RECENT_CLIENTS) {
+                  Client client = new Client(kind, nextAddress(), false);
+                  newClients.add(client);
+                  requestInBackground(client);
+                }
+              }));
+    }
+  }
+
+  void stopNewClients() {
+    arrivals.forEach(arrival -> arrival.cancel(false));
+    arrivals.clear();
+  }
+
+  /** The number of new clients that have reached a backend. */
+  long servedNewClients() {
+    return newClients.stream().filter(client -> client.backend != null).count();
+  }
+
+  /**
+   * Discards the clients created by {@link #startNewClients} and all recorded backend changes.
+   * Returns the addresses of the discarded clients.
+   */
+  Set<String> dismissNewClients() {
+    stopNewClients();
+    Set<String> dismissed =
+        newClients.stream().map(each -> each.address).collect(Collectors.toSet());
+    newClients.clear();
+    moves.clear();
+    return dismissed;
+  }
+
+  /**
+   * Sends a request for every regular client and every new client that has a backend. Each client
+   * retries once.
+   *
+   * @return the first client's failure; empty if all clients were served
+   */
+  Optional<String> requestAll() throws IOException, InterruptedException {
+    List<Client> clients = new ArrayList<>(regularClients);
+    newClients.stream().filter(client -> client.backend != null).forEach(clients::add);
+    Queue<Client> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
+    Callable<Optional<String>> worker = () -> requestPending(pending);
+    return host.call(
+        () -> {
+          for (Future<Optional<String>> result :
+              requests.invokeAll(Collections.nCopies(PARALLEL_REQUESTS, worker))) {
+            if (result.get().isPresent()) {
+              return result.get();
+            }
+          }
+          return Optional.empty();
+        });
+  }
+
+  private Optional<String> requestPending(Queue<Client> pending) {
+    for (Client client = pending.poll(); client != null; client = pending.poll()) {
+      Optional<String> failure = request(client).isPresent() ? request(client) : Optional.empty();
+      if (failure.isPresent()) {
+        pending.clear();
+        return failure;
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** A failure needs no handling here, because it appears as a gap in {@link #interruptions}. */
+  private void requestInBackground(Client client) {
+    requests.execute(() -> request(client));
+  }
+
+  /**
+   * Sends one request for the client. Returns the error message, or empty if the client was served.
+   */
+  private Optional<String> request(Client client) {
+    client.lock.lock();
+    try (Socket socket = new Socket()) {
+      socket.setSoTimeout(READ_TIMEOUT_MILLIS);
+      socket.bind(new InetSocketAddress(client.address, 0));
+      socket.connect(
+          new InetSocketAddress(MishapFarms.VIP, client.kind.port()), CONNECT_TIMEOUT_MILLIS);
+      socket
+          .getOutputStream()
+          .write(HttpMessages.request(MishapFarms.TRACKED_PATH, client.address, false));
+      record(client, HttpMessages.readBody(HttpMessages.reader(socket)));
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(client.kind + ": " + e.getMessage());
+    } finally {
+      client.lock.unlock();
+    }
+  }
+
+  private void record(Client client, String backend) {
+    long now = System.nanoTime();
+    interruptions.recordResponse(client.kind);
+    if (!backend.equals(client.backend)) {
+      if (client.backend != null) {
+        moves.add(
+            new BackendChange(client.kind, client.address, client.regular, client.assignedAt, now));
+      }
+      client.backend = backend;
+      client.assignedAt = now;
+    }
+  }
+
+  ServiceInterruptionTracker interruptions() {
+    return interruptions;
+  }
+
+  /**
+   * Returns each client's first backend change that matches the filter, since the last {@link
+   * #dismissNewClients}.
+   */
+  List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
+    Set<String> seen = new HashSet<>();
+    return moves.stream().filter(filter).filter(move -> seen.add(move.client())).toList();
+  }
+
+  /**
+   * Formats the number of backend changes, in total and by record kind, such as {@code 17 {http=12,
+   * nft=5}}.
+   */
+  static String describe(List<BackendChange> moves) {
+    Map<FarmKind, Long> byKind =
+        moves.stream()
+            .collect(
+                Collectors.groupingBy(BackendChange::kind, TreeMap::new, Collectors.counting()));
+    return moves.isEmpty() ? "0" : moves.size() + " " + byKind;
+  }
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+    requests.shutdownNow();
+  }
+}

@@ -1,0 +1,106 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Runs rounds on one testbed, and replaces the testbed when a round leaves it unusable. */
+final class MishapRoundRunner implements AutoCloseable {
+  /** The work of one round. It starts with a healthy cluster and should leave one. */
+  interface Body {
+    void run(MishapTestbed testbed, Round round) throws IOException, InterruptedException;
+  }
+
+  private static final int START_ATTEMPTS = 2;
+
+  private final MishapTestbed.Setup setup;
+  private final List<String> failures = new ArrayList<>();
+  private volatile @Nullable MishapTestbed current;
+  private int testbeds;
+  private int unhealthyClusters;
+  private int count;
+
+  MishapRoundRunner(MishapTestbed.Setup setup) {
+    this.setup = setup;
+  }
+
+  /**
+   * Runs and prints one round.
+   *
+   * @param replay the arguments of the drill that repeat this round
+   * @throws IOException if two new clusters in a row do not become healthy
+   */
+  void run(String title, String replay, Body body) throws IOException, InterruptedException {
+    MishapTestbed testbed = ensureHealthyTestbed();
+    Round round = new Round("round " + ++count + " " + title);
+    try {
+      body.run(testbed, round);
+      if (!round.needsRebuild()) {
+        testbed.dismissNewClients();
+      }
+    } catch (IOException | RuntimeException | AssertionError e) {
+      round.recordStatuses("after the error", testbed.statuses());
+      round.failAndRequireRebuild("The round could not be completed: " + e);
+    }
+    round.print(testbed, "Replay: scripts/mishap-drill " + replay + " --gate " + setup.gate());
+    if (round.failed()) {
+      failures.add(round.summary());
+    }
+    if (round.needsRebuild()) {
+      close();
+    }
+  }
+
+  /**
+   * Returns a healthy testbed, and builds a new one if necessary. An unhealthy cluster fails the
+   * drill, but the remaining rounds still run.
+   */
+  private MishapTestbed ensureHealthyTestbed() throws IOException, InterruptedException {
+    MishapTestbed testbed = current;
+    if (testbed != null && !testbed.awaitHealthy()) {
+      System.out.println("FAILED between rounds:\n" + MishapTestbed.describe(testbed.statuses()));
+      unhealthyClusters++;
+      close();
+      testbed = null;
+    }
+    for (int attempt = 1; testbed == null; attempt++) {
+      testbed = MishapTestbed.create(setup, setup.directory().resolve("cluster" + ++testbeds));
+      current = testbed;
+      try {
+        testbed.start();
+        testbed.dismissNewClients();
+      } catch (IOException e) {
+        if (attempt == START_ATTEMPTS) {
+          throw e;
+        }
+        System.out.println("FAILED start: " + e.getMessage());
+        unhealthyClusters++;
+        close();
+        testbed = null;
+      }
+    }
+    return testbed;
+  }
+
+  /** Prints the failed rounds and the total. Returns whether all rounds passed. */
+  boolean printSummary() {
+    failures.forEach(failure -> System.out.println("FAILED " + failure));
+    System.out.printf("%d of %d rounds passed.%n", count - failures.size(), count);
+    if (unhealthyClusters > 0) {
+      System.out.println(
+          "FAILED: " + unhealthyClusters + " cluster(s) were not healthy before a round.");
+    }
+    return failures.isEmpty() && unhealthyClusters == 0;
+  }
+
+  /** Removes the current testbed. A shutdown hook may call this. */
+  @Override
+  public void close() {
+    MishapTestbed testbed = current;
+    if (testbed != null) {
+      testbed.close();
+      current = null;
+    }
+  }
+}

@@ -1,0 +1,244 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.stream.Collectors;
+
+/**
+ * Three balancers, a host for the clients and a host for the backends, on one bridge. All names and
+ * paths are private to this object, so several drills can run on one machine. Used by one thread,
+ * except for {@link #close}.
+ */
+final class MishapTestbed implements AutoCloseable {
+  static final int BALANCERS = 3;
+
+  private static final Duration START_LIMIT = Duration.ofMinutes(3);
+
+  /**
+   * What all testbeds of one drill share.
+   *
+   * @param directory the parent of the certificates and of each testbed's directory
+   */
+  record Setup(
+      Distribution distribution,
+      PromotionGateMode gate,
+      boolean realPound,
+      Options.WriteCost writeCost,
+      Path directory) {
+    Path certificates() {
+      return directory.resolve("tls");
+    }
+  }
+
+  private final Path directory;
+  private final List<Balancer> balancers = new ArrayList<>();
+  private final ExecutorService polls = Executors.newCachedThreadPool();
+
+  /** The resources to release on close, which happens in reverse order of creation. */
+  private final Deque<AutoCloseable> resources;
+
+  private final VipMonitor vip;
+  private final MishapClientTraffic traffic;
+  private final NetworkNamespace clientHost;
+
+  private MishapTestbed(Setup setup, Path directory, Deque<AutoCloseable> resources)
+      throws IOException, InterruptedException {
+    this.directory = directory;
+    this.resources = resources;
+    resources.push(polls::shutdownNow);
+    BalancerNetwork network = BalancerNetwork.of(BALANCERS + 2);
+    resources.push(network);
+    clientHost = network.namespaces().get(BALANCERS);
+    connect(network);
+    resources.push(
+        network
+            .namespaces()
+            .get(BALANCERS + 1)
+            .call(
+                () ->
+                    new HttpResponder(
+                        MishapFarms.BACKEND_PORT,
+                        (path, cookie, local) -> Optional.of(local.getHostAddress()))));
+    for (int number = 1; number <= BALANCERS; number++) {
+      Balancer balancer = new Balancer(setup, network, number, directory);
+      resources.push(balancer);
+      balancers.add(balancer);
+    }
+    vip = new VipMonitor(balancers);
+    resources.push(vip);
+    traffic = new MishapClientTraffic(clientHost);
+    resources.push(traffic);
+  }
+
+  /** Builds a testbed. The caller must close it even if {@link #start} fails. */
+  static MishapTestbed create(Setup setup, Path directory)
+      throws IOException, InterruptedException {
+    Deque<AutoCloseable> resources = new ArrayDeque<>();
+    try {
+      return new MishapTestbed(setup, directory, resources);
+    } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
+      closeAll(resources);
+      throw e;
+    }
+  }
+
+  private static void connect(BalancerNetwork network) throws IOException, InterruptedException {
+    List<NetworkNamespace> hosts = network.namespaces();
+    String clientRouter = network.hosts().get(BALANCERS).address();
+    for (NetworkNamespace balancer : hosts.subList(0, BALANCERS)) {
+      balancer.run("ip", "route", "add", MishapFarms.CLIENT_NETWORK, "via", clientRouter);
+    }
+    NetworkNamespace clients = hosts.get(BALANCERS);
+    clients.run("ip", "route", "add", "local", MishapFarms.CLIENT_NETWORK, "dev", "lo");
+    // The client host acts as a router, so it must not use a client's address as the source of its
+    // ARP requests.
+    clients.run("sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce");
+    for (String backend : MishapFarms.BACKENDS) {
+      hosts.get(BALANCERS + 1).run("ip", "address", "add", backend + "/24", "dev", "eth0");
+    }
+  }
+
+  /**
+   * Boots the balancers and starts the clients that send continuous requests. Returns when every
+   * member is healthy.
+   */
+  void start() throws IOException, InterruptedException {
+    for (Balancer balancer : balancers) {
+      balancer.boot();
+    }
+    boolean serving =
+        Wait.until(
+            START_LIMIT,
+            () -> {
+              List<Status> statuses = statuses();
+              return statuses.stream().allMatch(Status::isHealthy)
+                  && statuses.stream().anyMatch(Status::isServing)
+                  && traffic.requestAll().isEmpty();
+            });
+    traffic.start();
+    if (!serving || new RecoveryOperator(this).await(START_LIMIT).isEmpty()) {
+      throw new IOException(
+          "The new cluster did not become healthy. Clients: %s. Its logs are in %s.\n%s"
+              .formatted(traffic.requestAll().orElse("served"), directory, describe(statuses())));
+    }
+  }
+
+  /** Waits until {@code status} exits with 0 on every member. Returns false on timeout. */
+  boolean awaitHealthy() throws IOException, InterruptedException {
+    return Wait.until(START_LIMIT, () -> statuses().stream().allMatch(Status::isHealthy));
+  }
+
+  /** The directory with each balancer's configuration files and logs. */
+  Path directory() {
+    return directory;
+  }
+
+  /** Returns the balancers in descending order of VRRP priority. */
+  List<Balancer> balancers() {
+    return List.copyOf(balancers);
+  }
+
+  VipMonitor vip() {
+    return vip;
+  }
+
+  MishapClientTraffic traffic() {
+    return traffic;
+  }
+
+  NetworkNamespace clientHost() {
+    return clientHost;
+  }
+
+  /** Asks all members at once, so a hung member does not delay the other responses. */
+  List<CompletableFuture<Status>> requestStatuses() {
+    return balancers.stream()
+        .map(balancer -> CompletableFuture.supplyAsync(() -> Status.of(balancer), polls))
+        .toList();
+  }
+
+  List<Status> statuses() {
+    return requestStatuses().stream().map(CompletableFuture::join).toList();
+  }
+
+  /** The leader that the given member reports. */
+  Optional<Balancer> leader(Status status) {
+    return balancers.stream().filter(each -> each.toString().equals(status.leader())).findFirst();
+  }
+
+  /** The leader, followed by the standbys in the order of {@link #balancers}. */
+  List<Balancer> leaderFirst() throws IOException {
+    Balancer leader =
+        statuses().stream()
+            .flatMap(status -> leader(status).stream())
+            .findFirst()
+            .orElseThrow(() -> new IOException("No member reports a leader."));
+    return balancers.stream().sorted(Comparator.comparing(each -> !each.equals(leader))).toList();
+  }
+
+  static String describe(List<Status> statuses) {
+    return statuses.stream().map(Status::describe).collect(Collectors.joining("\n"));
+  }
+
+  /**
+   * Discards the clients created during a round and deletes their xt_recent entries. An xt_recent
+   * table holds only 100 entries by default, so those entries would otherwise evict the long-lived
+   * clients.
+   */
+  void dismissNewClients() throws IOException, InterruptedException {
+    Set<String> addresses = traffic.dismissNewClients();
+    for (Balancer balancer : balancers) {
+      Void unused =
+          balancer
+              .namespace()
+              .call(
+                  () -> {
+                    deleteRecentEntries(addresses);
+                    return null;
+                  });
+    }
+  }
+
+  private static void deleteRecentEntries(Set<String> addresses) throws IOException {
+    for (String name : MishapFarms.RECENT_TABLES) {
+      Path table = Path.of("/proc/thread-self/net/xt_recent", name);
+      for (String row : Files.readAllLines(table)) {
+        String address = row.substring("src=".length(), row.indexOf(' '));
+        if (addresses.contains(address)) {
+          Files.writeString(table, "-" + address + "\n", StandardOpenOption.WRITE);
+        }
+      }
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    closeAll(resources);
+  }
+
+  private static void closeAll(Deque<AutoCloseable> resources) {
+    while (!resources.isEmpty()) {
+      try {
+        resources.pop().close();
+      } catch (Exception | AssertionError e) {
+        System.err.println("mishap-drill: A part of the testbed could not be removed: " + e);
+      }
+    }
+  }
+}

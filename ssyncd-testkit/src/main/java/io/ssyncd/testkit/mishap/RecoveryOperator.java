@@ -1,0 +1,139 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Simulates the operator after a fault was undone: follows the advice in the warnings of {@code
+ * status} until every member is healthy. It does not follow advice that discards data, such as
+ * emptying a data directory, because an ordinary fault must not require that.
+ */
+final class RecoveryOperator {
+  /**
+   * How long all members must stay healthy to count as recovered. A status read right after a fault
+   * was undone can be stale.
+   */
+  private static final Duration STABLE = Duration.ofSeconds(1);
+
+  /** How long a warning must persist before its remedy is applied or repeated. */
+  private static final Duration REACTION = Duration.ofSeconds(3);
+
+  /** If recovery takes longer than this, the report includes the full text of the last warnings. */
+  private static final Duration SLOW = Duration.ofSeconds(10);
+
+  private interface Remedy {
+    void apply(Balancer balancer) throws IOException, InterruptedException;
+  }
+
+  /** Maps a warning code to the remedy that is applied on the member that reports the warning. */
+  private static final Map<String, Remedy> ADVICE =
+      Map.of(
+          "pound-deaf", balancer -> balancer.pound().killWorker(),
+          "pound-unreachable", Balancer::startPound,
+          "configuration-newer-than-process", balancer -> balancer.pound().restart(),
+          "restart-pending", balancer -> balancer.pound().restart(),
+          "halted", balancer -> balancer.daemon().restart(),
+          "data-directory-gone", balancer -> balancer.daemon().restart());
+
+  private final MishapTestbed testbed;
+  private final Map<String, Long> warnedSince = new HashMap<>();
+  private final List<String> actions = new ArrayList<>();
+
+  /** The warning texts by code, from the last poll in which a member was unhealthy. */
+  private final Map<String, String> lastWarnings = new TreeMap<>();
+
+  private @Nullable Long healthySince;
+
+  RecoveryOperator(MishapTestbed testbed) {
+    this.testbed = testbed;
+  }
+
+  /**
+   * Waits until every member is healthy and clients are served. Returns the elapsed time, or empty
+   * on timeout.
+   */
+  Optional<Duration> await(Duration limit) throws IOException, InterruptedException {
+    long start = System.nanoTime();
+    boolean recovered = Wait.until(limit.plus(STABLE), this::poll);
+    return Optional.ofNullable(recovered ? healthySince : null)
+        .map(since -> Duration.ofNanos(since - start));
+  }
+
+  /** Like {@link #await(Duration)}, and records the outcome in the round. */
+  Optional<Duration> await(Duration limit, Round round) throws IOException, InterruptedException {
+    Optional<Duration> time = await(limit);
+    if (!actions.isEmpty()) {
+      round.addNote("followed the advice for " + String.join(", ", actions));
+    }
+    if (time.isPresent()) {
+      round.addNote(
+          "healthy after "
+              + Wait.formatSeconds(time.get())
+              + (time.get().compareTo(SLOW) > 0 ? ", last warnings " + lastWarnings : ""));
+    } else {
+      round.recordStatuses("at the end", testbed.statuses());
+      round.failAndRequireRebuild(
+          "The cluster did not recover within %s. Warnings: %s. Clients: %s."
+              .formatted(
+                  Wait.formatSeconds(limit),
+                  lastWarnings.keySet(),
+                  testbed.traffic().requestAll().orElse("served")));
+    }
+    return time;
+  }
+
+  private boolean poll() throws IOException, InterruptedException {
+    List<Status> statuses = testbed.statuses();
+    if (!statuses.stream().allMatch(Status::isHealthy)) {
+      healthySince = null;
+      lastWarnings.clear();
+      statuses.forEach(status -> lastWarnings.putAll(status.warnings()));
+      for (Status status : statuses) {
+        followAdvice(status);
+      }
+      return false;
+    }
+    warnedSince.clear();
+    if (healthySince == null) {
+      healthySince = System.nanoTime();
+    }
+    if (Wait.since(healthySince).compareTo(STABLE) < 0) {
+      return false;
+    }
+    if (testbed.traffic().requestAll().isPresent()) {
+      healthySince = null;
+      return false;
+    }
+    return true;
+  }
+
+  private void followAdvice(Status status) throws IOException, InterruptedException {
+    Balancer balancer = status.balancer();
+    if (balancer.daemon().process().isEmpty()) {
+      actions.add("not running on " + balancer);
+      balancer.daemon().start();
+    }
+    Set<String> codes = status.warnings().keySet();
+    for (Map.Entry<String, Remedy> advice : ADVICE.entrySet()) {
+      String warning = advice.getKey() + " on " + balancer;
+      if (!codes.contains(advice.getKey())) {
+        warnedSince.remove(warning);
+      } else if (Wait.since(warnedSince.computeIfAbsent(warning, key -> System.nanoTime()))
+              .compareTo(REACTION)
+          > 0) {
+        actions.add(warning);
+        advice.getValue().apply(balancer);
+        warnedSince.remove(warning);
+        return;
+      }
+    }
+  }
+}

@@ -1,0 +1,32 @@
+package io.ssyncd.testkit.mishap;
+
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.Map;
+
+/** Measures the longest time in which one of the farms served no client. Thread-safe. */
+final class ServiceInterruptionTracker {
+  private final Map<FarmKind, Long> lastServed = new EnumMap<>(FarmKind.class);
+  private long longestNanos;
+
+  /** Starts a new measurement. */
+  synchronized void reset() {
+    for (FarmKind kind : FarmKind.values()) {
+      lastServed.put(kind, System.nanoTime());
+    }
+    longestNanos = 0;
+  }
+
+  synchronized void recordResponse(FarmKind kind) {
+    long now = System.nanoTime();
+    longestNanos = Math.max(longestNanos, now - lastServed.getOrDefault(kind, now));
+    lastServed.put(kind, now);
+  }
+
+  /** The longest interruption since {@link #reset}, including one that has not ended. */
+  synchronized Duration longest() {
+    long now = System.nanoTime();
+    return Duration.ofNanos(
+        lastServed.values().stream().map(last -> now - last).reduce(longestNanos, Math::max));
+  }
+}

@@ -1,0 +1,74 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** A tmpfs that can be filled without affecting the rest of the machine. */
+final class TmpfsDisk implements AutoCloseable {
+  private static final long SLACK_BYTES = 64 * 1024;
+
+  private final Path path;
+  private final long bytes;
+
+  TmpfsDisk(Path path, long bytes) throws IOException {
+    this.path = Files.createDirectories(path);
+    this.bytes = bytes;
+    ExternalCommand.run(
+            List.of(
+                "mount", "-t", "tmpfs", "-o", "mode=755,size=" + bytes, "tmpfs", path.toString()))
+        .assertSuccess();
+  }
+
+  Path path() {
+    return path;
+  }
+
+  /**
+   * Fills the file system completely. The file system is shrunk first, so that little data has to
+   * be written.
+   */
+  void fill() throws IOException, InterruptedException {
+    FileStore store = Files.getFileStore(path);
+    // The resize fails if the daemon has allocated more in the meantime.
+    if (!Wait.until(
+        Duration.ofSeconds(10),
+        () ->
+            resize(store.getTotalSpace() - store.getUnallocatedSpace() + SLACK_BYTES).exit()
+                == 0)) {
+      throw new IOException("The file system at " + path + " could not be shrunk.");
+    }
+    // dd ends with an error when no space is left.
+    ExternalCommand.Result unused =
+        ExternalCommand.run(List.of("dd", "if=/dev/zero", "bs=4096", "of=" + fillerFile()));
+  }
+
+  /** Undoes {@link #fill}. */
+  void free() throws IOException {
+    resize(bytes).assertSuccess();
+    Files.deleteIfExists(fillerFile());
+  }
+
+  /** Deletes all files. */
+  void erase() {
+    ExternalCommand.run(List.of("find", path.toString(), "-mindepth", "1", "-delete"))
+        .assertSuccess();
+  }
+
+  private Path fillerFile() {
+    return path.resolve("filler");
+  }
+
+  private ExternalCommand.Result resize(long size) {
+    return ExternalCommand.run(List.of("mount", "-o", "remount,size=" + size, path.toString()));
+  }
+
+  @Override
+  public void close() {
+    ExternalCommand.run(List.of("umount", "--lazy", path.toString())).assertSuccess();
+  }
+}

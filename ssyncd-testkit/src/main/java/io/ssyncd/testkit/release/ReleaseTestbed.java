@@ -1,0 +1,305 @@
+package io.ssyncd.testkit.release;
+
+import static io.ssyncd.testkit.ControlCall.request;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Three balancers with a Pound farm and the requested {@link Feature features}. Kernel features run
+ * in one network namespace per balancer, and the dataset on one btrfs loop device per balancer.
+ *
+ * <p>Recorded baselines contain the cluster name and the members' names and addresses, and refer to
+ * this farm, file set and dataset. These must therefore stay as they are.
+ */
+public final class ReleaseTestbed implements AutoCloseable {
+  public static final String FARM = "f1";
+  public static final String FILE_SET = "web";
+  public static final String DATASET = "www";
+
+  /** The TTL of sessions and map elements. It is long so that recorded ones do not expire. */
+  static final Duration RECORD_LIFETIME = Duration.ofDays(50 * 365);
+
+  private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
+
+  private final Path directory;
+  private final List<RecordStore> stores = new ArrayList<>(List.of(new PoundStore()));
+  private final Map<String, DataHost> disks = new HashMap<>();
+  private @Nullable BalancerNetwork network;
+  private @Nullable DaemonCluster cluster;
+
+  private ReleaseTestbed(Path directory) {
+    this.directory = directory;
+  }
+
+  /** Creates balancers with empty disks. Starts no daemon and no Pound. */
+  static ReleaseTestbed create(Path directory, Set<Feature> features)
+      throws IOException, InterruptedException {
+    return create(
+        directory, features, member -> DataHost.btrfs(disk(directory, member), 128 << 20));
+  }
+
+  /**
+   * Creates balancers with all features and with the state that {@link #saveTo} wrote. Starts no
+   * daemon and no Pound.
+   *
+   * @param saved its contents are moved into the testbed
+   * @param settings lines for all configuration files, as for {@link ClusterSpec#addConfigLine}
+   */
+  public static ReleaseTestbed load(Path directory, Path saved, String... settings)
+      throws IOException, InterruptedException {
+    for (String member : MEMBERS) {
+      Path own = Files.createDirectories(directory.resolve(member));
+      Files.move(saved.resolve(member), own.resolve("data"));
+      Files.move(saved.resolve(member + ".files"), own.resolve(FILE_SET));
+    }
+    return create(
+        directory,
+        Set.of(Feature.values()),
+        member -> DataHost.btrfsFrom(disk(directory, member), saved.resolve(member + ".btrfs")),
+        settings);
+  }
+
+  private static Path disk(Path directory, String member) {
+    return directory.resolve(member + ".disk");
+  }
+
+  private static ReleaseTestbed create(
+      Path directory, Set<Feature> features, Function<String, DataHost> newDisk, String... settings)
+      throws IOException, InterruptedException {
+    ReleaseTestbed testbed = new ReleaseTestbed(directory);
+    try {
+      ClusterSpec spec = testbed.setUp(features, newDisk);
+      List.of(settings).forEach(spec::addConfigLine);
+      testbed.cluster = spec.build();
+      return testbed;
+    } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
+      testbed.close();
+      throw e;
+    }
+  }
+
+  private ClusterSpec setUp(Set<Feature> features, Function<String, DataHost> newDisk)
+      throws IOException, InterruptedException {
+    ClusterSpec spec =
+        ClusterSpec.in(directory)
+            .members(MEMBERS.toArray(String[]::new))
+            // The tests move leadership explicitly. The long timeout prevents spurious elections on
+            // a busy machine.
+            .electionTimeout(Duration.ofSeconds(5))
+            // The long deadline lets a new leader finish writing to its Pound and kernel before it
+            // starts to ingest.
+            .addConfigLine("promotion.deadline = 60 s")
+            .addConfigLine("cluster.durability = fsync")
+            .farm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
+    // File sets and datasets need TLS. Without them, the testbed covers the plain-text transport.
+    if (features.contains(Feature.FILE_SET) || features.contains(Feature.DATASET)) {
+      spec.tls();
+    }
+    List<Host> hosts =
+        features.contains(Feature.RECENT) || features.contains(Feature.NFT)
+            ? setUpKernels(spec, features)
+            : Host.onLoopback(MEMBERS.size());
+    if (features.contains(Feature.FILE_SET)) {
+      setUpFileSet(spec);
+    }
+    return spec.onHosts(
+        features.contains(Feature.DATASET) ? setUpDisks(spec, hosts, newDisk) : hosts);
+  }
+
+  private List<Host> setUpKernels(ClusterSpec spec, Set<Feature> features)
+      throws IOException, InterruptedException {
+    BalancerNetwork balancers = BalancerNetwork.of(MEMBERS.size());
+    network = balancers;
+    if (features.contains(Feature.RECENT)) {
+      stores.add(new RecentStore(balancers));
+      spec.enableRecent();
+    }
+    if (features.contains(Feature.NFT)) {
+      stores.add(new NftStore(balancers.hosts()));
+      spec.addConfigLine(
+          "nft { enabled = true, interval = 100 ms, maps = [\"" + NftStore.MAPS + "\"] }");
+    }
+    return balancers.hosts();
+  }
+
+  /** Each member has its own path, so the file set needs no mount namespace and no root. */
+  private void setUpFileSet(ClusterSpec spec) throws IOException {
+    String set = "files.sets." + FILE_SET;
+    spec.addConfigLine(set + " { collect = by-hand, settle = 100 ms, keep = 100 }");
+    for (String member : MEMBERS) {
+      Path path = Files.createDirectories(directory.resolve(member).resolve(FILE_SET));
+      spec.addMemberConfigLine(member, set + ".path = \"" + path + "\"");
+    }
+  }
+
+  /** Returns the hosts, changed so that their commands also enter the disks' mount namespaces. */
+  private List<Host> setUpDisks(
+      ClusterSpec spec, List<Host> hosts, Function<String, DataHost> newDisk) {
+    // Dataset snapshots are taken on request only, and all of them are kept.
+    spec.addConfigLine("data { every = 1 h, min-free = 0 % }")
+        .addConfigLine("data.keep { seconds = 64, minutes = 0, hours = 0, days = 0 }");
+    List<Host> withDisks = new ArrayList<>();
+    for (String member : MEMBERS) {
+      DataHost disk = newDisk.apply(member);
+      disks.put(member, disk);
+      // An updated access time would count as a change of the dataset.
+      disk.run("mount", "-o", "remount,noatime", disk.mountPoint().toString()).assertSuccess();
+      spec.addMemberConfigLine(
+          member,
+          "data.sets.%s { btrfs = \"%s\", copies = \"%s\" }"
+              .formatted(
+                  DATASET,
+                  disk.mountPoint().resolve(DATASET),
+                  disk.mountPoint().resolve("copies")));
+      Host host = hosts.get(withDisks.size());
+      withDisks.add(
+          new Host(host.address(), host.command(disk.commandPrefix().toArray(String[]::new))));
+    }
+    return withDisks;
+  }
+
+  /**
+   * Moves each member's data directory, file set and disk image into the target directory. All
+   * daemons must be stopped.
+   */
+  void saveTo(Path target) throws IOException {
+    for (DaemonMember member : cluster().members()) {
+      Files.move(member.dataDirectory(), target.resolve(member.name()));
+      Files.move(fileSet(member), target.resolve(member.name() + ".files"));
+      disk(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
+    }
+  }
+
+  public DaemonCluster cluster() {
+    return Objects.requireNonNull(cluster);
+  }
+
+  /** One store for each kind of records in use. */
+  public List<RecordStore> stores() {
+    return List.copyOf(stores);
+  }
+
+  /** Transfers leadership to the member and waits until it ingests records. */
+  void transferLeadershipTo(DaemonMember member) {
+    cluster().awaitLeader();
+    cluster()
+        .awaitThat(
+            member.name() + " accepts leadership",
+            () -> TestbedRequests.send(member, request("switch").put("to", "master")).exit() == 0);
+    cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
+  }
+
+  /** The member's directory of the file set. */
+  public Path fileSet(DaemonMember member) {
+    return member.directory().resolve(FILE_SET);
+  }
+
+  /** Waits until every member reports that this version is live on all members. */
+  public void awaitFileVersion(long number) {
+    for (DaemonMember member : cluster().members()) {
+      cluster()
+          .awaitThat(
+              member.name() + " reports file version " + number + " on all members",
+              () -> {
+                JsonNode set =
+                    TestbedRequests.send(member, request("files-status"))
+                        .result()
+                        .path("sets")
+                        .path(0);
+                return set.path("equal").asBoolean()
+                    && set.path("coming").isNull()
+                    && set.path("current").path("number").asLong() == number;
+              });
+    }
+  }
+
+  /**
+   * Returns the path through which this process can access the dataset while it is live on the
+   * member.
+   */
+  public Path dataset(DaemonMember member) {
+    return disk(member).pathFromOutside(disk(member).mountPoint().resolve(DATASET));
+  }
+
+  void createDataset(DaemonMember member) {
+    DataHost disk = disk(member);
+    disk.run("btrfs", "subvolume", "create", disk.mountPoint().resolve(DATASET).toString())
+        .assertSuccess();
+  }
+
+  /** Waits until the dataset is live and writable on the member. */
+  public void awaitDatasetLive(DaemonMember member) {
+    cluster()
+        .awaitThat(
+            "the dataset is live on " + member.name(),
+            () -> {
+              JsonNode status = TestbedRequests.dataset(member);
+              return status.path("serving").asBoolean()
+                  && status.path("live").asText().equals(member.name());
+            });
+  }
+
+  /** Waits until the dataset is live on the leader and all followers hold the generation. */
+  public void awaitDatasetCopies(DaemonMember leader, String generation) {
+    awaitDatasetLive(leader);
+    for (DaemonMember member : cluster().members()) {
+      cluster()
+          .awaitThat(
+              member.name() + " reports generation " + generation + " on all followers",
+              () -> {
+                JsonNode copies = TestbedRequests.dataset(member).path("copies");
+                return copies.findValuesAsText("holds").equals(List.of(generation, generation))
+                    && copies.findValuesAsText("state").equals(List.of("same", "same"));
+              });
+    }
+  }
+
+  /** The {@link TreeListing} of each of these generations that is on the member's disk. */
+  public SortedMap<String, SortedMap<String, String>> generationsOnDisk(
+      DaemonMember member, Set<String> names) {
+    Path copies = disk(member).pathFromOutside(disk(member).mountPoint().resolve("copies"));
+    SortedMap<String, SortedMap<String, String>> generations = new TreeMap<>();
+    for (String name : names) {
+      Path snapshot = copies.resolve(DATASET + "@ssyncd-" + name);
+      if (Files.exists(snapshot)) {
+        generations.put(name, TreeListing.of(snapshot));
+      }
+    }
+    return generations;
+  }
+
+  private DataHost disk(DaemonMember member) {
+    return Objects.requireNonNull(disks.get(member.name()), "the testbed has no dataset");
+  }
+
+  @Override
+  public void close() throws IOException, InterruptedException {
+    if (cluster != null) {
+      cluster.close();
+    }
+    disks.values().forEach(DataHost::close);
+    if (network != null) {
+      network.close();
+    }
+  }
+}

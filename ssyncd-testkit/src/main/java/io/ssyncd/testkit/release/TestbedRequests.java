@@ -1,0 +1,64 @@
+package io.ssyncd.testkit.release;
+
+import static io.ssyncd.testkit.ControlCall.request;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+
+/** Control socket requests to a daemon that is known to be up. */
+public final class TestbedRequests {
+  private TestbedRequests() {}
+
+  /** Sends a request and returns the reply, whatever its exit code. */
+  public static ControlCall.Reply send(DaemonMember member, ObjectNode request) {
+    try {
+      return ControlCall.send(member.controlSocket(), request, DaemonCluster.TIMEOUT);
+    } catch (IOException e) {
+      throw new UncheckedIOException(member.name() + " did not answer " + request, e);
+    }
+  }
+
+  /**
+   * Sends a request that must succeed.
+   *
+   * @throws AssertionError if the exit code is not 0
+   */
+  public static ControlCall.Reply sendExpectingSuccess(DaemonMember member, ObjectNode request) {
+    ControlCall.Reply reply = send(member, request);
+    if (reply.exit() != 0) {
+      throw new AssertionError(request + " failed with " + reply + member.describe());
+    }
+    return reply;
+  }
+
+  /**
+   * Returns all records of a kind in the member's replicated state, as {@code ssyncdctl show} lists
+   * them.
+   */
+  public static List<JsonNode> records(DaemonMember member, String kind) {
+    return sendExpectingSuccess(member, request("show").put("kind", kind).put("reveal", true))
+        .items();
+  }
+
+  /** The versions of the testbed's file set, newest first. */
+  public static JsonNode fileVersions(DaemonMember member) {
+    return sendExpectingSuccess(
+            member, request("files-history").put("set", ReleaseTestbed.FILE_SET))
+        .result()
+        .path("versions");
+  }
+
+  /** The status of the testbed's dataset, including its catalogue of generations. */
+  public static JsonNode dataset(DaemonMember member) {
+    return send(member, request("data-status").put("set", ReleaseTestbed.DATASET))
+        .result()
+        .path("sets")
+        .path(0);
+  }
+}

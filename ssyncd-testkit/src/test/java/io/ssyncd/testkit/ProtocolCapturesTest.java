@@ -1,0 +1,26 @@
+package io.ssyncd.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class ProtocolCapturesTest {
+  @Test
+  void everyCaptureExistsAndStartsWithMagicNumber() {
+    for (String name : ProtocolCaptures.NAMES) {
+      assertThat(ProtocolCaptures.bytes(name)).as(name).startsWith(0xef, 0xab);
+    }
+  }
+
+  @Test
+  void aCaptureIsFoundByItsNumber() {
+    assertThat(ProtocolCaptures.bytes("10"))
+        .isEqualTo(ProtocolCaptures.bytes("10_SESS_ADD_parm"))
+        .hasSize(43);
+  }
+
+  @Test
+  void controlProtocolCaptureExists() {
+    assertThat(ProtocolCaptures.resource(ProtocolCaptures.CONTROL_PROTOCOL)).isNotEmpty();
+  }
+}

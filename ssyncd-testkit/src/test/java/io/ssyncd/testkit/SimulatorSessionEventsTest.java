@@ -1,0 +1,14 @@
+package io.ssyncd.testkit;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+
+/** What the stand-in announces. */
+@Tag("long")
+class SimulatorSessionEventsTest extends SessionEventsContract {
+  @Override
+  PoundProcess start(Path directory) throws IOException {
+    return PoundProcess.startSimulator(directory, Fixture.farm());
+  }
+}

@@ -1,0 +1,62 @@
+package io.ssyncd.system;
+
+import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SteadyClientTraffic;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Three daemons as operators start them (the distribution's own flags and time-outs, fsync),
+ * clients that come all the while, and a record of what was acknowledged: what disasters happen to.
+ */
+@ExtendWith(ShowsLogsOnFailure.class)
+abstract class LoadedClusterFixture {
+  private static final int CLIENTS_PER_SECOND = 100;
+
+  @TempDir Path dir;
+  DaemonCluster cluster;
+  SteadyClientTraffic clients;
+  final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+  final PauseDurations pauses = new PauseDurations();
+
+  @BeforeEach
+  void start() {
+    cluster =
+        ClusterSpec.in(dir)
+            .defaultElectionTimeout()
+            .addConfigLine("cluster.durability = fsync")
+            // Clients come to every Pound. Without merging, an acknowledged one proves who leads.
+            .addConfigLine("http.adopt = never")
+            .environment("SSYNCD_JAVA_OPTS", "")
+            .farm("f1", Farms.LASTING)
+            .build();
+    cluster.startPounds().start();
+    clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
+  }
+
+  @AfterEach
+  void stop() {
+    acknowledged.close();
+    cluster.close();
+  }
+
+  /** When the first client of one of these, of whom one will lead, was acknowledged. */
+  long awaitFirstAcknowledgedNanos(List<DaemonMember> followers) {
+    return cluster.await(
+        "a client of the next leader acknowledged",
+        () ->
+            followers.stream()
+                .map(one -> acknowledged.firstSeenNanos(clients.keyPrefix(one)))
+                .filter(OptionalLong::isPresent)
+                .map(OptionalLong::getAsLong)
+                .findFirst());
+  }
+}

@@ -1,0 +1,38 @@
+package io.ssyncd.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SteadyClientTraffic;
+import java.util.Set;
+
+/** What must hold once a disaster is over. */
+final class RecoveryAssertions {
+  private RecoveryAssertions() {}
+
+  /**
+   * All daemons run, one of them leads, their tables are equal, and no session that any member ever
+   * showed is missing. The clients have left.
+   *
+   * @return the leader
+   */
+  static DaemonMember check(
+      DaemonCluster cluster, AcknowledgedSessions acknowledged, SteadyClientTraffic clients) {
+    clients.stop();
+    DaemonMember leader = cluster.awaitLeader();
+    // A session that is acknowledged after this point may not be applied on every member yet.
+    Set<String> keys = acknowledged.keys();
+    cluster.awaitConvergence();
+    assertThat(cluster.running()).isEqualTo(cluster.members());
+    for (DaemonMember member : cluster.members()) {
+      assertThat(acknowledged.missingIn(member, "f1"))
+          .as(
+              "what was acknowledged and %s has not, of %d sessions",
+              member.name(), acknowledged.count())
+          .doesNotContainAnyElementsOf(keys);
+    }
+    return leader;
+  }
+}

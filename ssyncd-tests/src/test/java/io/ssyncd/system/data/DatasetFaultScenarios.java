@@ -1,0 +1,243 @@
+package io.ssyncd.system.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Copies follow, whatever dies or is full. They run apart from other tests: see pom.xml. */
+@Tag("datasets")
+abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
+  @Test
+  void changesReplicateAutomaticallyAndIncrementally() throws IOException {
+    long before = totalPulledBytes();
+    data.write("index", SMALL);
+    data.write(newFile(), LARGE);
+    cluster.awaitThat(
+        "a copy has them",
+        () -> {
+          DaemonMember other = data.other(data.awaitServing());
+          String newest = DatasetTestCluster.status(other).path("generation").asText();
+          return data.disk(other).generationContents(newest).equals(data.expectedContents());
+        });
+    data.write("index", SMALL);
+    data.awaitAllWritesReplicated();
+    assertThat(totalPulledBytes() - before)
+        .isBetween(2L * LARGE, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
+  }
+
+  @Test
+  void killedLeaderIsReportedAsBehindAndCatchesUpIncrementally() throws IOException {
+    DaemonMember old = data.awaitServing();
+    data.kill(old);
+    data.awaitAllWritesReplicated();
+    data.write(newFile(), LARGE);
+    data.awaitAllWritesReplicated();
+    Map<DaemonMember, Long> ages = new HashMap<>();
+    for (DaemonMember member : cluster.running()) {
+      JsonNode away =
+          cluster.await(
+              member.name() + " says that it is away and behind",
+              () ->
+                  Optional.of(DatasetTestCluster.copy(DatasetTestCluster.status(member), old))
+                      .filter(copy -> !copy.path("reachable").asBoolean())
+                      .filter(copy -> copy.path("state").asText().equals("behind")));
+      assertThat(away.path("bytesBehind").asLong()).isPositive();
+      ages.put(member, away.path("ageSeconds").asLong());
+    }
+    ages.forEach(
+        (member, age) ->
+            cluster.awaitThat(
+                "its copy grows older",
+                () ->
+                    DatasetTestCluster.copy(DatasetTestCluster.status(member), old)
+                            .path("ageSeconds")
+                            .asLong()
+                        > age));
+
+    old.start();
+    data.awaitAllWritesReplicated();
+    assertThat(DatasetTestCluster.pulledBytes(old))
+        .isBetween((long) LARGE, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
+    // A snapshot that the kill left uncommitted is set aside, be it the same as the one before.
+    assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
+  }
+
+  @Test
+  void divergentWritesOnFormerLeaderAreKeptAsPreservedCopy() throws IOException {
+    DaemonMember old = killServingMember();
+    data.disk(old)
+        .sh("echo alone | tee www/index >www/child/alone; sync www/index www/child/alone")
+        .assertSuccess();
+    Set<String> alone = data.disk(old).liveContents();
+    data.write("index", SMALL);
+
+    old.start();
+    data.awaitAllWritesReplicated();
+    cluster.awaitThat("it warns", () -> old.hasWarning("data-aside"));
+    assertThat(DatasetTestCluster.pulledBytes(old))
+        .isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
+    assertThat(DatasetTestCluster.preservedCopyNames(old))
+        .singleElement()
+        .asString()
+        .startsWith("www.lost-");
+    String name = DatasetTestCluster.preservedCopyNames(old).get(0);
+    assertThat(runCtlWithRetry(old, "data", "drop", name, "--dry-run")).contains(name);
+    assertThat(data.disk(old).preservedCopyContents(name)).isEqualTo(alone);
+    runCtlWithRetry(old, "data", "drop", name);
+    cluster.awaitThat("it warns no more", () -> !old.hasWarning("data-aside"));
+    data.awaitAllWritesReplicated();
+  }
+
+  /** Again if it had just stepped down. */
+  private DaemonMember killServingMember() throws IOException {
+    while (true) {
+      DaemonMember live = data.awaitServing();
+      data.kill(live);
+      if (data.disk(live).liveContents().equals(data.expectedContents())) {
+        return live;
+      }
+      live.start();
+    }
+  }
+
+  @Test
+  void standbyWithFullDiskKeepsItsReplicaAndDoesNotBlockOthers() {
+    DaemonMember full = putStandbyInMaintenance();
+    DatasetTestDisk disk = data.disk(full);
+    Set<String> before = data.expectedContents();
+    disk.sh("for i in 1 2 3; do cat /dev/zero >>ballast || sync ballast; done");
+    data.write("large", 3 * DatasetTestCluster.INITIAL_FILE_BYTES);
+    Future<?> unused = data.beginSnapshot();
+    cluster.awaitThat("it warns", () -> full.hasWarning("data-full"));
+    awaitNewestGenerationOnThirdMember(full);
+    JsonNode copy = DatasetTestCluster.copy(DatasetTestCluster.status(full), full);
+    assertThat(copy.path("state").asText()).isEqualTo("behind");
+
+    // ZFS needs room for a look at the copy, and the daemon is not to use that yet.
+    full.suspend();
+    disk.sh(": >ballast; sync ballast; rm ballast").assertSuccess();
+    disk.reclaimFreeSpace();
+    cluster.awaitThat(
+        "its copy is whole",
+        () -> disk.generationContents(copy.path("holds").asText()).equals(before));
+    full.resume();
+    data.retryUntilSuccess(full, DatasetTestCluster.datasetRequest("data-pull"));
+    data.awaitAllWritesReplicated();
+    cluster.awaitThat("it warns no more", () -> !full.hasWarning("data-full"));
+    data.maintenance(full, "off");
+    data.write("large", 0);
+    data.awaitAllWritesReplicated();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"AFTER,SNAPSHOT", "AMID,SEND", "AMID,RECEIVE", "AFTER,GO_LIVE", "AFTER,STEP_DOWN"})
+  void killDuringReplicationStepLosesNoData(String moment, DatasetTestDisk.Step step)
+      throws IOException {
+    Set<String> copied = data.expectedContents();
+    DaemonMember successor = data.other(data.awaitServing());
+    Files.writeString(
+        data.flagFile("trap"), moment + " " + data.disk(successor).commandPattern(step) + "\n");
+    if (step == DatasetTestDisk.Step.GO_LIVE || step == DatasetTestDisk.Step.STEP_DOWN) {
+      Files.writeString(data.flagFile("last-words"), newFile());
+      while (Files.exists(data.flagFile("trap"))) {
+        Future<?> switched = DatasetTestCluster.beginSwitch(successor);
+        cluster.awaitThat(
+            "leadership moves", () -> switched.isDone() || !Files.exists(data.flagFile("trap")));
+      }
+      Files.delete(data.flagFile("last-words"));
+    } else {
+      data.write(newFile(), LARGE);
+      Future<?> unused = data.beginSnapshot();
+    }
+    DaemonMember victim =
+        cluster.await("a daemon is " + moment + " " + step, data::memberWithBlockedCommand);
+    data.kill(victim);
+    data.write(newFile(), SMALL);
+    victim.start();
+
+    Set<String> live = data.awaitEqual();
+    assertThat(live).containsAll(copied);
+    Set<String> missing = new HashSet<>(data.expectedContents());
+    missing.removeAll(live);
+    assertThat(missing).as("what is not live is set aside").isSubsetOf(data.dropPreservedCopies());
+    for (String line : missing) {
+      data.forget(line);
+    }
+    assertThat(live).isEqualTo(data.expectedContents());
+    cluster.awaitThat(
+        "no step fails",
+        () -> cluster.members().stream().noneMatch(each -> each.hasWarning("data-failed")));
+  }
+
+  @Tag("soak")
+  @ParameterizedTest
+  @CsvSource({
+    "BEFORE,SNAPSHOT",
+    "AFTER,SEND",
+    "BEFORE,RECEIVE",
+    "AFTER,RECEIVE",
+    "BEFORE,GO_LIVE",
+    "BEFORE,STEP_DOWN"
+  })
+  void killBeforeOrAfterReplicationStepLosesNoData(String moment, DatasetTestDisk.Step step)
+      throws IOException {
+    killDuringReplicationStepLosesNoData(moment, step);
+  }
+
+  @Tag("soak")
+  @Test
+  void memberThatMissedPrunedGenerationsStillCatchesUpIncrementally() throws IOException {
+    DaemonMember away = data.other(data.awaitServing());
+    data.kill(away);
+    for (int i = 0; i < 5; i++) {
+      data.write(newFile(), SMALL);
+      data.awaitAllWritesReplicated();
+    }
+    data.transferLeadershipTo(data.other(data.awaitServing()));
+    data.write(newFile(), SMALL);
+    data.transferLeadershipTo(away.start());
+    data.awaitAllWritesReplicated();
+    assertThat(DatasetTestCluster.pulledBytes(away))
+        .isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
+    assertThat(data.dropPreservedCopies()).isEmpty();
+  }
+
+  @Tag("soak")
+  @Test
+  void replicationResumesIncrementallyAfterAllDaemonsAreKilled() throws IOException {
+    for (DaemonMember member : cluster.members()) {
+      data.kill(member);
+    }
+    cluster.start();
+    data.write(newFile(), SMALL);
+    data.awaitAllWritesReplicated();
+    assertThat(totalPulledBytes()).isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
+    assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
+  }
+
+  @Tag("soak")
+  @Test
+  void resumedFormerLeaderDoesNotOverwriteNewerData() {
+    DaemonMember old = data.awaitServing();
+    old.suspend();
+    data.write("index", SMALL);
+    data.disk(old).sh("echo alone >www/index; sync www/index");
+    Set<String> alone = data.disk(old).liveContents();
+    old.resume();
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isEqualTo(alone);
+  }
+}

@@ -1,0 +1,201 @@
+package io.ssyncd.system.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** What operators do, and leaders that are to hand a set on. */
+abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
+  @Test
+  void snapshotOfUnchangedDatasetCreatesNoGeneration() {
+    DaemonMember asked = data.other(data.awaitServing());
+    Set<String> names = new HashSet<>();
+    for (int i = 0; i < 3; i++) {
+      names.add(
+          data.retryUntilSuccess(asked, DatasetTestCluster.datasetRequest("data-snapshot"))
+              .path("generation")
+              .asText());
+    }
+    assertThat(names.stream().map(name -> name.substring(0, name.indexOf('-'))))
+        .as("epochs of %s", names)
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
+  void ssyncdctlCreatesPullsAndShowsAGeneration() throws IOException {
+    DaemonMember standby = putStandbyInMaintenance();
+    data.write(newFile(), SMALL);
+    runCtlWithRetry(standby, "data", "snapshot", DatasetTestDisk.SET);
+    JsonNode pulled =
+        new ObjectMapper()
+            .readTree(runCtlWithRetry(standby, "-o", "json", "data", "pull", DatasetTestDisk.SET));
+    assertThat(data.disk(standby).generationContents(pulled.path("generation").asText()))
+        .isEqualTo(data.expectedContents());
+    assertThat(standby.runCtl("data").out()).contains(DatasetTestDisk.SET, "lb1", "lb2", "lb3");
+    assertThat(standby.runCtl("data", "start", DatasetTestDisk.SET).exit()).isNotZero();
+    data.maintenance(standby, "off");
+    data.awaitAllWritesReplicated();
+  }
+
+  @Test
+  void switchCommandLosesNoWrites() throws IOException {
+    long before = totalPulledBytes();
+    handOver(old -> data.transferLeadershipTo(data.other(old)));
+    assertThat(totalPulledBytes() - before).isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
+  }
+
+  @Test
+  void drainCommandLosesNoWrites() throws IOException {
+    handOver(
+        old -> {
+          data.retryUntilSuccess(old, ControlCall.request("drain"));
+          assertThat(old.daemon().awaitExit()).isZero();
+        });
+  }
+
+  @Test
+  void gracefulLeaderShutdownLosesNoWrites() throws IOException {
+    handOver(DaemonMember::stop);
+  }
+
+  /** The program writes once more while the hook stops it. */
+  private void handOver(Consumer<DaemonMember> how) throws IOException {
+    String last = newFile();
+    Files.writeString(data.flagFile("last-words"), last);
+    data.write(newFile(), SMALL);
+    how.accept(data.awaitServing());
+    cluster.awaitThat(
+        "the program has ended", () -> Files.exists(data.flagFile("written").resolve(last)));
+    Files.delete(data.flagFile("last-words"));
+    data.awaitServing();
+    cluster.start();
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isEmpty();
+  }
+
+  @Test
+  void writeToOpenFileAfterHandoverIsKeptAsPreservedCopy() throws IOException {
+    data.write("open", SMALL);
+    DaemonMember old = data.awaitServing();
+    DatasetTestDisk disk = data.disk(old);
+    try (FileChannel open =
+        FileChannel.open(
+            disk.host.pathFromOutside(disk.livePath().resolve("open")),
+            StandardOpenOption.APPEND)) {
+      data.maintenance(old, "on");
+      assertThat(data.awaitServing()).isNotSameAs(old);
+      cluster.awaitThat("it warns", () -> old.hasWarning("data-busy"));
+      open.write(StandardCharsets.UTF_8.encode("too late"));
+      open.force(true);
+    }
+    data.awaitAllWritesReplicated();
+    cluster.awaitThat(
+        "it is set aside", () -> old.hasWarning("data-aside") && !old.hasWarning("data-busy"));
+    Set<String> late = data.dropPreservedCopies();
+    late.removeAll(data.expectedContents());
+    assertThat(late).singleElement().asString().endsWith("./open");
+    data.maintenance(old, "off");
+  }
+
+  @Test
+  void wipedMemberDoesNotServeBeforeItHasAReplica() throws IOException {
+    DaemonMember wiped = putStandbyInMaintenance();
+    data.kill(wiped);
+    wiped.deleteDataDirectory();
+    data.disk(wiped).wipe();
+    data.disk(wiped).create();
+    Files.createFile(data.flagFile(wiped, "broken"));
+    wiped.start();
+    cluster.awaitThat("it cannot pull", () -> wiped.hasWarning("data-failed"));
+
+    DaemonMember third = forceFailoverTo(wiped);
+    data.maintenance(third, "off");
+    assertThat(data.awaitServing()).isSameAs(third);
+    assertThat(data.disk(third).liveContents()).isEqualTo(data.expectedContents());
+
+    Files.delete(data.flagFile(wiped, "broken"));
+    cluster.start();
+    data.retryUntilSuccess(wiped, DatasetTestCluster.datasetRequest("data-pull"));
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
+  }
+
+  /** A switch would be refused: so the live member dies. Returns the third, in maintenance. */
+  private DaemonMember forceFailoverTo(DaemonMember successor) throws IOException {
+    DaemonMember live = data.awaitServing();
+    DaemonMember third =
+        cluster.members().stream()
+            .filter(each -> each != live && each != successor)
+            .findFirst()
+            .orElseThrow();
+    data.maintenance(third, "on");
+    data.kill(live);
+    data.maintenance(successor, "off");
+    cluster.awaitThat("it leads", () -> leads(successor));
+    return third;
+  }
+
+  private static boolean leads(DaemonMember member) {
+    return member.status().filter(s -> s.path("role").asText().equals("leader")).isPresent();
+  }
+
+  @Tag("soak")
+  @Test
+  void outdatedNewLeaderPullsFromAnotherReplica() throws IOException {
+    DaemonMember behind = putStandbyInMaintenance();
+    Files.createFile(data.flagFile(behind, "broken"));
+    data.write(newFile(), LARGE);
+    awaitNewestGenerationOnThirdMember(behind);
+    DaemonMember third = forceFailoverTo(behind);
+    Files.delete(data.flagFile(behind, "broken"));
+    data.awaitAllWritesReplicated();
+    data.maintenance(third, "off");
+    cluster.start();
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
+  }
+
+  @Tag("soak")
+  @Test
+  void leaderThatCannotCatchUpHandsOverToAnUpToDateMember() throws IOException {
+    DaemonMember behind = putStandbyInMaintenance();
+    Files.createFile(data.flagFile(behind, "broken"));
+    data.write(newFile(), LARGE);
+    awaitNewestGenerationOnThirdMember(behind);
+    data.maintenance(forceFailoverTo(behind), "off");
+    assertThat(data.disk(data.awaitServing()).liveContents()).isEqualTo(data.expectedContents());
+    Files.delete(data.flagFile(behind, "broken"));
+    cluster.start();
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
+  }
+
+  @Tag("soak")
+  @Test
+  void rapidLeadershipTransfersLoseNoWrites() {
+    for (int i = 0; i < 12; i++) {
+      if (i % 4 == 0) {
+        data.write(newFile(), LARGE);
+      }
+      DaemonMember successor = cluster.members().get(i % 3);
+      Future<?> switched = DatasetTestCluster.beginSwitch(successor);
+      cluster.awaitThat("it leads", () -> switched.isDone() || leads(successor));
+    }
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isEmpty();
+  }
+}

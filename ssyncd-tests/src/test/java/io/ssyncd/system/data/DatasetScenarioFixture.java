@@ -1,0 +1,124 @@
+package io.ssyncd.system.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.DataHost;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * What befalls a set, on either file system. The stories of a class share a cluster, and each
+ * leaves it with all members running and equal; after one that failed, the next has a new cluster.
+ */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 6, unit = TimeUnit.MINUTES)
+abstract class DatasetScenarioFixture {
+  static final int SMALL = 10_000;
+
+  /** More than a command that is held amid its stream lets through. */
+  static final int LARGE = 400_000;
+
+  @RegisterExtension
+  final AfterEachCallback afterAFailure =
+      context -> {
+        if (context.getExecutionException().isPresent()) {
+          closeCluster();
+        }
+      };
+
+  private Path dir;
+  DatasetTestCluster data;
+  DaemonCluster cluster;
+  private int files;
+
+  abstract DatasetTestDisk disk(Path dir);
+
+  @BeforeAll
+  void requireFileSystemSupport(@TempDir Path shared) {
+    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+    dir = shared;
+  }
+
+  @BeforeEach
+  void startClusterAndAwaitFullTransfer() throws IOException {
+    if (data == null) {
+      data =
+          new DatasetTestCluster(
+              Files.createTempDirectory(dir, ""), this::disk, "lb1", "lb2", "lb3");
+      cluster = data.cluster;
+      data.begin();
+      data.awaitAllWritesReplicated();
+      assertThat(DatasetTestCluster.pulledBytes(cluster.member("lb2")))
+          .isGreaterThan(DatasetTestCluster.INITIAL_FILE_BYTES);
+    }
+  }
+
+  @AfterAll
+  void closeCluster() throws IOException {
+    if (data != null) {
+      data.close();
+      data = null;
+    }
+  }
+
+  String newFile() {
+    return DatasetTestDisk.CHILD + "/" + ++files;
+  }
+
+  long totalPulledBytes() throws IOException {
+    long sum = 0;
+    for (DaemonMember member : cluster.members()) {
+      sum += DatasetTestCluster.pulledBytes(member);
+    }
+    return sum;
+  }
+
+  /** A member that does not lead until its maintenance is over. */
+  DaemonMember putStandbyInMaintenance() {
+    DaemonMember member = data.other(data.awaitServing());
+    data.maintenance(member, "on");
+    data.awaitAllWritesReplicated();
+    return member;
+  }
+
+  /** What it prints; asked again for as long as it says that this may help. */
+  String runCtlWithRetry(DaemonMember on, String... words) {
+    return cluster
+        .await(
+            "an answer to " + List.of(words),
+            () -> Optional.of(on.runCtl(words)).filter(result -> result.exit() != 75))
+        .assertSuccess()
+        .out();
+  }
+
+  /** Until the member that is neither this one nor live has all that was written. */
+  void awaitNewestGenerationOnThirdMember(DaemonMember behind) {
+    String newest =
+        data.retryUntilSuccess(behind, DatasetTestCluster.datasetRequest("data-snapshot"))
+            .path("generation")
+            .asText();
+    cluster.awaitThat(
+        "the third has " + newest,
+        () -> DatasetTestCluster.status(behind).findValuesAsText("holds").contains(newest));
+  }
+}

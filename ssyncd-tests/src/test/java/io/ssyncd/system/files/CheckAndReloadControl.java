@@ -1,0 +1,97 @@
+package io.ssyncd.system.files;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+
+/**
+ * What the check and the reload of a set do on one host. A test can hold them, have them refuse,
+ * and see whether they run: by files in a directory that each host has at the same path.
+ */
+record CheckAndReloadControl(Path controlDirectory) {
+  private static final String CHECK =
+      """
+      #!/bin/sh
+      # Holds while it is told to; refuses what it is told to, and a file "names" that names another one by its full
+      # path which is not there.
+      : > %1$s/checks
+      while [ -e %1$s/hold-checks ]; do sleep 0.02; done
+      rm -f %1$s/checks
+      if [ -e %1$s/refuses ]; then echo 'this host does not want it'; exit 1; fi
+      if [ -e %2$s/names ] && ! grep -q right "$(cat %2$s/names)"; then echo 'it names nothing right'; exit 1; fi
+      """;
+
+  private static final String RELOAD =
+      """
+      #!/bin/sh
+      : > %1$s/reloads
+      while [ -e %1$s/hold-reloads ]; do sleep 0.02; done
+      rm -f %1$s/reloads
+      if [ -e %1$s/fails ]; then echo 'the service does not come up'; exit 1; fi
+      echo "$(cat %1$s/name) $(cat %2$s/main)" >> %3$s/reloads
+      """;
+
+  /** Writes the programs, which are the same on all hosts. */
+  static void writeScripts(Path dir, Path set) throws IOException {
+    Files.createDirectory(controlMountPoint(dir));
+    program(dir.resolve("check"), CHECK.formatted(controlMountPoint(dir), set));
+    program(dir.resolve("reload"), RELOAD.formatted(controlMountPoint(dir), set, dir));
+  }
+
+  private static void program(Path file, String text) throws IOException {
+    Files.writeString(file, text);
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
+  }
+
+  /** Where each host has its own. */
+  static Path controlMountPoint(Path dir) {
+    return dir.resolve("own");
+  }
+
+  /** That of a host, as the test sees it. */
+  static Path controlDirectoryOf(Path dir, String member) {
+    try {
+      Path controlDirectory = Files.createDirectories(dir.resolve(member + ".own"));
+      Files.writeString(controlDirectory.resolve("name"), member);
+      return controlDirectory;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  static List<String> reloads(Path dir) throws IOException {
+    Path log = dir.resolve("reloads");
+    return Files.exists(log) ? Files.readAllLines(log) : List.of();
+  }
+
+  /**
+   * Has something happen.
+   *
+   * @param what {@code hold-checks}, {@code hold-reloads}, {@code refuses} or {@code fails}
+   */
+  void set(String what) throws IOException {
+    Files.writeString(controlDirectory.resolve(what), "");
+  }
+
+  void unset(String what) throws IOException {
+    Files.deleteIfExists(controlDirectory.resolve(what));
+  }
+
+  /** Whether {@code checks} or {@code reloads} run at this moment. */
+  boolean isRunning(String what) {
+    return Files.exists(controlDirectory.resolve(what));
+  }
+
+  /** Nothing is held any more: what runs can end. */
+  void releaseBlockedCommands() {
+    try {
+      unset("hold-checks");
+      unset("hold-reloads");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

@@ -1,0 +1,34 @@
+package io.ssyncd.system.files;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What lies in the files of some directories, however they are called. */
+final class DirectoryFileListing {
+  private DirectoryFileListing() {}
+
+  /** The texts of all files. */
+  static List<String> texts(Path... directories) throws IOException {
+    List<String> texts = new ArrayList<>();
+    for (Path file : files(directories)) {
+      texts.add(Files.readString(file, StandardCharsets.ISO_8859_1));
+    }
+    return texts;
+  }
+
+  /** All files. */
+  static List<Path> files(Path... directories) throws IOException {
+    List<Path> all = new ArrayList<>();
+    for (Path directory : directories) {
+      try (Stream<Path> walk = Files.walk(directory)) {
+        walk.filter(Files::isRegularFile).forEach(all::add);
+      }
+    }
+    return all;
+  }
+}

@@ -1,0 +1,66 @@
+package io.ssyncd.system.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** What lies in a directory, read without the product. */
+final class DirectoryTreeReader {
+  private DirectoryTreeReader() {}
+
+  /** By path: type, mode, owner and group, and the hash of a file or the target of a link. */
+  static SortedMap<String, String> read(Path root) throws IOException {
+    List<Path> all;
+    try (Stream<Path> walk = Files.walk(root)) {
+      all = walk.filter(path -> !path.equals(root)).toList();
+    } catch (java.io.UncheckedIOException e) {
+      return read(root); // something went while it was listed
+    }
+    SortedMap<String, String> tree = new TreeMap<>();
+    for (Path path : all) {
+      String name = root.relativize(path).toString();
+      if (!name.equals(".ssyncd") && !name.startsWith(".ssyncd/")) {
+        try {
+          tree.put(name, describeEntry(path));
+        } catch (NoSuchFileException e) {
+          tree.put(name, "gone");
+        }
+      }
+    }
+    return tree;
+  }
+
+  private static String describeEntry(Path path) throws IOException {
+    PosixFileAttributes its =
+        Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+    if (its.isSymbolicLink()) {
+      return "-> " + Files.readSymbolicLink(path);
+    }
+    return (its.isDirectory() ? "directory " : hash(path) + " ")
+        + PosixFilePermissions.toString(its.permissions())
+        + " "
+        + its.owner()
+        + " "
+        + its.group();
+  }
+
+  private static String hash(Path file) throws IOException {
+    try {
+      MessageDigest digest = MessageDigest.getInstance("SHA-256");
+      return HexFormat.of().formatHex(digest.digest(Files.readAllBytes(file)));
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+}

@@ -1,0 +1,213 @@
+package io.ssyncd.system.files;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.SortedMap;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What of a directory reaches the other members, and what leaves no host. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class FileSetPropagationTest {
+  private static final int REFUSED = 65;
+  private static final int NOT_NOW = 75;
+  private static final int MANY = 4_000;
+
+  @TempDir static Path dir;
+  private static FileSetTestCluster sets;
+  private static List<DaemonMember> members;
+
+  @BeforeAll
+  static void start() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    sets = FileSetTestCluster.start(dir);
+    members = sets.cluster.members();
+    sets.edit(members.get(0), "main", "first");
+    sets.write(members.get(0), "--note", "first").assertSuccess();
+    sets.awaitEverywhere("main", "first");
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (sets != null) {
+      sets.close();
+    }
+  }
+
+  /** The newest version, whatever became of it. */
+  private static JsonNode newestVersion() {
+    JsonNode history =
+        FileSetTestCluster.json(
+            members.get(0).runCtl("-o", "json", "files", "history", FileSetTestCluster.SET));
+    return history.path("versions").path(0);
+  }
+
+  /** Were a member to publish what it was sent, there would be more versions than edits. */
+  @Test
+  void editOnAnyMemberReplicatesToAllAndIsNotRepublished() throws Exception {
+    for (DaemonMember author : members) {
+      JsonNode before = newestVersion();
+      String text = "edited on " + author.name();
+      sets.edit(author, "main", text);
+      sets.awaitEverywhere("main", text);
+      assertThat(newestVersion().path("author").asText()).isEqualTo(author.name());
+      assertThat(newestVersion().path("base")).isEqualTo(before.path("number"));
+    }
+  }
+
+  @Test
+  void replicatesOwnersModesAndSymlinksButIgnoresTimestampChanges() throws Exception {
+    DaemonMember author = members.get(1);
+    Path keys = Files.createDirectory(sets.files(author).resolve("keys"));
+    Path key = Files.writeString(keys.resolve("shop.pem"), "secret");
+    Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
+    Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rwxr-x---"));
+    ExternalCommand.run(List.of("chown", "nobody:daemon", key.toString())).assertSuccess();
+    Files.createSymbolicLink(sets.files(author).resolve("link"), Path.of("keys/shop.pem"));
+    sets.edit(author, "main", "with keys");
+
+    SortedMap<String, String> tree = sets.awaitEverywhere("main", "with keys");
+
+    assertThat(tree.get("keys/shop.pem")).endsWith(" rw-r----- nobody daemon");
+    assertThat(tree.get("keys")).startsWith("directory rwxr-x---");
+    assertThat(tree).containsEntry("link", "-> keys/shop.pem");
+    JsonNode before = newestVersion();
+    ExternalCommand.run(List.of("touch", key.toString())).assertSuccess();
+    assertThat(FileSetTestCluster.json(sets.write(author).assertSuccess()).path("result").asText())
+        .isEqualTo("unchanged");
+    assertThat(newestVersion()).isEqualTo(before);
+  }
+
+  @Test
+  void deletionReplicatesAndIgnoredFilesAreKept() throws Exception {
+    DaemonMember author = members.get(2);
+    sets.edit(author, "short-lived", "x");
+    sets.awaitEverywhere("short-lived", "x");
+    Path own = Files.writeString(sets.files(members.get(0)).resolve("noted.swp~"), "an editor's");
+    Files.delete(sets.files(author).resolve("short-lived"));
+    sets.edit(author, "main", "without it");
+
+    assertThat(sets.awaitEverywhereIgnoring("noted.swp~", "main", "without it"))
+        .doesNotContainKey("short-lived");
+    assertThat(own).exists();
+    Files.delete(own);
+  }
+
+  /** HAProxy's files name certificates absolutely: the check has to find the new ones there. */
+  @Test
+  void checkCommandSeesNewFilesAtTheirLivePath() throws Exception {
+    DaemonMember author = members.get(0);
+    Files.writeString(sets.files(author).resolve("new"), "the right one");
+    sets.edit(author, "names", sets.path().resolve("new").toString());
+    sets.awaitEverywhere("new", "the right one");
+
+    JsonNode before = newestVersion();
+    Path elsewhere = Files.createDirectory(dir.resolve("elsewhere"));
+    Files.writeString(elsewhere.resolve("main"), "x");
+    Files.writeString(elsewhere.resolve("names"), sets.path().resolve("none").toString());
+    ExternalCommand.Result refused = sets.write(author, "--force", "--from", elsewhere.toString());
+    assertThat(refused.exit()).isEqualTo(REFUSED);
+    assertThat(refused.out()).contains("it names nothing right");
+    assertThat(newestVersion()).as("its own host refused it").isEqualTo(before);
+    assertThat(sets.text(author, "new")).isEqualTo("the right one");
+  }
+
+  @Test
+  void fileOpenForWritingIsPublishedOnlyAfterItIsClosed() throws Exception {
+    DaemonMember author = members.get(0);
+    Path file = sets.files(author).resolve("slow");
+    Path go = dir.resolve("go");
+    Process writer =
+        new ProcessBuilder(
+                "sh",
+                "-c",
+                "exec 3>\"$1\"; printf half >&3; while [ ! -e \"$2\" ]; do sleep 0.02; done;"
+                    + " printf ' and half' >&3",
+                "sh",
+                file.toString(),
+                go.toString())
+            .start();
+    try {
+      sets.cluster.awaitThat("half is written", () -> sets.text(author, "slow").equals("half"));
+      ExternalCommand.Result now = sets.write(author);
+      assertThat(now.exit()).as("%s", now).isEqualTo(NOT_NOW);
+      assertThat(now.out()).contains("slow");
+      assertThat(members.subList(1, 3)).noneMatch(other -> sets.text(other, "slow").equals("half"));
+    } finally {
+      Files.createFile(go);
+      writer.waitFor();
+    }
+    sets.awaitEverywhere("slow", "half and half");
+  }
+
+  /** The kernel remembers 16,384 changes, and Java 512 of a directory. */
+  @Test
+  void noChangeIsLostWhenTheInotifyQueueOverflows() throws Exception {
+    DaemonMember author = members.get(1);
+    Path many = Files.createDirectory(sets.files(author).resolve("many"));
+    sets.edit(author, "main", "before the flood");
+    sets.awaitEverywhere("main", "before the flood"); // so the directory is watched
+    author.suspend();
+    try {
+      for (String text : List.of("1", "2", "3")) {
+        for (int i = 0; i < MANY; i++) {
+          Files.writeString(many.resolve("f" + i), text);
+        }
+      }
+      for (int i = 0; i < MANY; i += 2) {
+        Files.delete(many.resolve("f" + i));
+      }
+    } finally {
+      author.resume();
+    }
+    sets.edit(author, "main", "after the flood");
+
+    SortedMap<String, String> tree = sets.awaitEverywhere("main", "after the flood");
+
+    assertThat(tree.keySet().stream().filter(file -> file.startsWith("many/"))).hasSize(MANY / 2);
+    assertThat(tree).isEqualTo(DirectoryTreeReader.read(sets.files(author)));
+  }
+
+  @Test
+  void rejectsEscapingSymlinksAndOwnersUnknownToOtherMembers() throws Exception {
+    DaemonMember author = members.get(2);
+    SortedMap<String, String> before = sets.tree(members.get(0));
+    Path out = sets.files(author).resolve("out");
+    assertPublishRejected(author, Files.createSymbolicLink(out, Path.of("/etc")), "out");
+    assertPublishRejected(author, Files.createSymbolicLink(out, Path.of("../../../x")), "out");
+    Path users = Path.of("/etc/passwd");
+    String one = "deploy:x:54321:54321::/:/bin/false\n";
+    Path own = Files.writeString(dir.resolve("passwd"), Files.readString(users) + one);
+    sets.bindMountOn(author, own, users);
+    Path strangers = Files.writeString(sets.files(author).resolve("strangers"), "x");
+    ExternalCommand.run(List.of("chown", "54321", strangers.toString())).assertSuccess();
+    assertPublishRejected(author, strangers, "deploy");
+    assertThat(sets.tree(members.get(0))).isEqualTo(before);
+    sets.edit(author, "main", "none of that");
+    sets.awaitEverywhere("main", "none of that");
+  }
+
+  private static void assertPublishRejected(DaemonMember author, Path file, String named)
+      throws IOException {
+    ExternalCommand.Result answer = sets.write(author);
+    assertThat(answer.exit()).as("%s", answer).isEqualTo(REFUSED);
+    assertThat(answer.out()).contains(named);
+    Files.delete(file);
+  }
+}

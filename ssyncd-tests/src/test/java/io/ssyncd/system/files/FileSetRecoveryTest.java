@@ -1,0 +1,140 @@
+package io.ssyncd.system.files;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What happens on ordinary days: no edit is gone, and no two versions are live. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class FileSetRecoveryTest {
+  private static final int REFUSED = 65;
+
+  @TempDir static Path dir;
+  private static FileSetTestCluster sets;
+  private static List<DaemonMember> members;
+
+  @BeforeAll
+  static void start() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    sets = FileSetTestCluster.start(dir);
+    members = sets.cluster.members();
+    sets.edit(members.get(0), "main", "first");
+    sets.edit(members.get(0), "kept", "as it was");
+    sets.write(members.get(0)).assertSuccess();
+    sets.awaitEverywhere("main", "first");
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (sets != null) {
+      sets.close();
+    }
+  }
+
+  /** As {@code rsync --delete} does it, and {@code git clean}. */
+  @Test
+  void editIsPublishedAfterDeploymentDeletesTheMetadataDirectory() throws Exception {
+    DaemonMember author = members.get(0);
+    ExternalCommand.run(List.of("rm", "-r", sets.files(author).resolve(".ssyncd").toString()))
+        .assertSuccess();
+    sets.edit(author, "main", "deployed");
+    assertThat(sets.awaitEverywhere("main", "deployed")).containsKey("kept");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"rm -r \"$0\"", "truncate -s 20 \"$0\"/*.pack"})
+  void blobsLostOnAllMembersAreRecreatedSoRollbackStillWorks(String loss) throws Exception {
+    DaemonMember author = members.get(0);
+    sets.edit(author, "main", "good");
+    sets.awaitEverywhere("main", "good");
+    for (DaemonMember member : members) {
+      Path blobs = member.dataDirectory().resolve("files/blobs");
+      ExternalCommand.run(List.of("sh", "-c", loss + " || " + loss, blobs.toString()))
+          .assertSuccess();
+    }
+    sets.gate(members.get(1)).set("fails");
+    sets.edit(author, "main", "bad");
+    sets.cluster.awaitThat("it is taken back", () -> sets.text(author, "main").equals("good"));
+    sets.gate(members.get(1)).unset("fails");
+
+    sets.edit(author, "main", "better");
+    assertThat(sets.awaitEverywhere("main", "better")).containsKey("kept");
+  }
+
+  /** Its old files are no edit of the new ones. */
+  @Test
+  void editRevertedOnOneMemberCanLaterBePublishedByAnother() throws Exception {
+    DaemonMember first = members.get(0);
+    sets.edit(first, "main", "before");
+    sets.awaitEverywhere("main", "before");
+    sets.gate(members.get(2)).set("refuses");
+    sets.edit(first, "main", "wanted");
+    sets.cluster.awaitThat("it is refused", () -> first.hasWarning("files-unpublished"));
+    sets.edit(first, "main", "before");
+    sets.cluster.awaitThat("it is undone", () -> !first.hasWarning("files-unpublished"));
+    sets.gate(members.get(2)).unset("refuses");
+
+    sets.edit(members.get(1), "main", "wanted");
+    sets.awaitEverywhere("main", "wanted");
+    assertThat(FileSetTestCluster.json(sets.write(first).assertSuccess()).path("result").asText())
+        .isEqualTo("unchanged");
+    assertThat(members).allMatch(member -> sets.text(member, "main").equals("wanted"));
+  }
+
+  @Test
+  void publishingFromAValidDirectoryRevertsARejectedEdit() throws Exception {
+    DaemonMember author = members.get(0);
+    sets.edit(author, "main", "right");
+    sets.awaitEverywhere("main", "right");
+    sets.gate(members.get(2)).set("refuses");
+    sets.edit(author, "main", "wrong");
+    sets.cluster.awaitThat("it is refused", () -> author.hasWarning("files-unpublished"));
+    sets.gate(members.get(2)).unset("refuses");
+    Path copy = Files.createDirectory(dir.resolve("copy"));
+    Files.writeString(copy.resolve("main"), "right");
+    Files.writeString(copy.resolve("kept"), "as it was");
+
+    sets.write(author, "--from", copy.toString()).assertSuccess();
+
+    sets.awaitEverywhere("main", "right");
+    sets.cluster.awaitThat("nothing is left", () -> !author.hasWarning("files-unpublished"));
+  }
+
+  @Test
+  void immutableFileOnOneMemberRollsBackTheVersionEverywhere() throws Exception {
+    DaemonMember author = members.get(0);
+    sets.edit(author, "main", "changeable");
+    sets.awaitEverywhere("main", "changeable");
+    Path from = Files.createDirectory(dir.resolve("from"));
+    Files.writeString(from.resolve("main"), "for all");
+    Files.writeString(from.resolve("kept"), "as it was");
+    String file = sets.files(members.get(1)).resolve("main").toString();
+    assumeTrue(
+        ExternalCommand.run(List.of("chattr", "+i", file)).exit() == 0, "ext4 has such a flag");
+    ExternalCommand.Result back;
+    try {
+      back = sets.write(author, "--from", from.toString());
+    } finally {
+      ExternalCommand.run(List.of("chattr", "-i", file)).assertSuccess();
+    }
+    assertThat(back.exit()).as("%s", back).isEqualTo(REFUSED);
+    assertThat(back.out()).contains("\"back\"", "lb2");
+    sets.awaitEverywhere("main", "changeable");
+  }
+}

@@ -1,0 +1,282 @@
+package io.ssyncd.system.files;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+
+/**
+ * Three balancers that hold the set {@value #SET}, each in namespaces of its own where its
+ * directory is at the same path as those of the others. What its check and its reload do is said by
+ * files of each host, see {@link CheckAndReloadControl}. Needs root.
+ */
+final class FileSetTestCluster implements AutoCloseable {
+  static final String SET = "web";
+  static final String VIP = "198.51.100.100";
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  private final Path dir;
+  private final BalancerNetwork network;
+  final DaemonCluster cluster;
+
+  private FileSetTestCluster(Path dir, BalancerNetwork network, DaemonCluster cluster) {
+    this.dir = dir;
+    this.network = network;
+    this.cluster = cluster;
+  }
+
+  /** Starts one, whose set has no version yet. */
+  static FileSetTestCluster start(Path dir, String... fileSetSettings) throws Exception {
+    return of(dir, List.of("lb1", "lb2", "lb3"), fileSetSettings);
+  }
+
+  /**
+   * Starts one of other members.
+   *
+   * @param names those that begin with w are witnesses
+   */
+  static FileSetTestCluster of(Path dir, List<String> names, String... fileSetSettings)
+      throws Exception {
+    return of(dir, names, true, fileSetSettings);
+  }
+
+  /** Starts a cluster that has no VIP, so that {@code status} can exit with 0 under any leader. */
+  static FileSetTestCluster withoutVip(Path dir) throws Exception {
+    return of(dir, List.of("lb1", "lb2", "lb3"), false);
+  }
+
+  private static FileSetTestCluster of(
+      Path dir, List<String> names, boolean vip, String... fileSetSettings) throws Exception {
+    Path path = Files.createDirectory(dir.resolve(SET));
+    CheckAndReloadControl.writeScripts(dir, path);
+    BalancerNetwork network = BalancerNetwork.of(names.size());
+    try {
+      List<Host> hosts = new ArrayList<>();
+      for (int i = 0; i < names.size(); i++) {
+        NetworkNamespace balancer = network.namespaces().get(i);
+        Path own = Files.createDirectory(dir.resolve(names.get(i) + "." + SET));
+        Files.setPosixFilePermissions(own, PosixFilePermissions.fromString("rwxr-xr-x"));
+        balancer.mountPrivateDirectory(own, path);
+        List<String> enter =
+            balancer.mountPrivateDirectory(
+                CheckAndReloadControl.controlDirectoryOf(dir, names.get(i)),
+                CheckAndReloadControl.controlMountPoint(dir));
+        hosts.add(new Host(network.hosts().get(i).address(), enter));
+      }
+      String set =
+          "files.sets.%s { path = \"%s\", check = [\"%s\"], reload = [\"%s\"], settle = 200 ms\n%s }"
+              .formatted(
+                  SET,
+                  path,
+                  dir.resolve("check"),
+                  dir.resolve("reload"),
+                  String.join("\n", fileSetSettings));
+      ClusterSpec spec =
+          ClusterSpec.in(dir)
+              .members(names.toArray(String[]::new))
+              .onHosts(hosts)
+              .tls()
+              .addConfigLine(set);
+      if (vip) {
+        spec.addConfigLine("promotion.vip = [\"" + VIP + "\"]");
+      }
+      names.stream().filter(name -> name.startsWith("w")).forEach(spec::witness);
+      FileSetTestCluster made = new FileSetTestCluster(dir, network, spec.build());
+      made.cluster.start();
+      made.awaitLeader();
+      return made;
+    } catch (Exception | AssertionError e) {
+      network.close();
+      throw e;
+    }
+  }
+
+  /** Whom all that run follow; it need not collect anything. */
+  DaemonMember awaitLeader() {
+    return cluster.await(
+        "a leader known to all",
+        () -> {
+          List<JsonNode> statuses = cluster.statuses();
+          boolean agreed =
+              statuses.size() == cluster.running().size()
+                  && statuses.stream().allMatch(status -> status.path("quorum").asBoolean())
+                  && statuses.stream().map(status -> status.path("leader")).distinct().count() == 1;
+          return agreed
+              ? cluster.running().stream()
+                  .filter(each -> each.name().equals(statuses.get(0).path("leader").asText()))
+                  .findFirst()
+              : Optional.empty();
+        });
+  }
+
+  /** The members that do not lead. */
+  List<DaemonMember> followers() {
+    DaemonMember leader = awaitLeader();
+    return cluster.members().stream().filter(member -> member != leader).toList();
+  }
+
+  /** What its check and its reload are to do. */
+  CheckAndReloadControl gate(DaemonMember member) {
+    return new CheckAndReloadControl(CheckAndReloadControl.controlDirectoryOf(dir, member.name()));
+  }
+
+  /**
+   * Which members' services have read which text of {@code main}, in the order in which they did.
+   */
+  List<String> reloads() throws IOException {
+    return CheckAndReloadControl.reloads(dir);
+  }
+
+  /** Brings the service address to a member. */
+  void assignVip(DaemonMember member) throws IOException, InterruptedException {
+    network.namespaces().get(cluster.members().indexOf(member)).addAddress(VIP);
+  }
+
+  /** A file of its host's own in the place of that which all have here. */
+  void bindMountOn(DaemonMember member, Path file, Path at)
+      throws IOException, InterruptedException {
+    network.namespaces().get(cluster.members().indexOf(member)).mountPrivateDirectory(file, at);
+  }
+
+  void setConnected(DaemonMember member, boolean connected)
+      throws IOException, InterruptedException {
+    network.setLinkUp(network.namespaces().get(cluster.members().indexOf(member)), connected);
+  }
+
+  // ---- files ----
+
+  /** Its own directory of the set, as this process sees it. */
+  Path files(DaemonMember member) {
+    return dir.resolve(member.name() + "." + SET);
+  }
+
+  /** Where the set is for all members. */
+  Path path() {
+    return dir.resolve(SET);
+  }
+
+  /** As an editor does: another file takes the place of the old one. */
+  void edit(DaemonMember member, String file, String text) throws IOException {
+    Path whole = Files.writeString(files(member).resolve(".#" + file), text);
+    Files.move(
+        whole,
+        files(member).resolve(file),
+        StandardCopyOption.ATOMIC_MOVE,
+        StandardCopyOption.REPLACE_EXISTING);
+  }
+
+  /** {@code files write} of a member. */
+  ExternalCommand.Result write(DaemonMember member, String... more) {
+    List<String> words = new ArrayList<>(List.of("-o", "json", "files", "write", SET));
+    words.addAll(List.of(more));
+    return member.runCtl(words.toArray(String[]::new));
+  }
+
+  /** Everything of a member's set but what is ssyncd's: types, modes, owners and contents. */
+  SortedMap<String, String> tree(DaemonMember member) {
+    try {
+      return DirectoryTreeReader.read(files(member));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Waits until all that run have this text in a file, are equal, and say so; returns the tree. */
+  SortedMap<String, String> awaitEverywhere(String file, String text) {
+    return awaitEverywhereIgnoring("", file, text);
+  }
+
+  /** The same, whatever there is of one more file. */
+  SortedMap<String, String> awaitEverywhereIgnoring(String other, String file, String text) {
+    cluster.awaitThat(
+        file + " is " + text + " on all members, which are equal",
+        () -> {
+          List<DaemonMember> running = runningBalancers();
+          return running.stream().allMatch(member -> text.equals(text(member, file)))
+              && running.stream().map(each -> without(other, each)).distinct().count() == 1
+              && running.stream().allMatch(FileSetTestCluster::isQuiescent);
+        });
+    return without(other, runningBalancers().get(0));
+  }
+
+  /** Also nothing is on its way: a gate would hold the wrong version. */
+  private static boolean isQuiescent(DaemonMember member) {
+    JsonNode status = status(member);
+    return status.path("equal").asBoolean() && status.path("coming").isNull();
+  }
+
+  /** The texts of what a member has put aside. */
+  List<String> conflictCopyTexts(DaemonMember member) throws IOException {
+    Path aside = files(member).resolve(".ssyncd/aside");
+    return Files.exists(aside) ? DirectoryFileListing.texts(aside) : List.of();
+  }
+
+  private SortedMap<String, String> without(String file, DaemonMember member) {
+    SortedMap<String, String> tree = tree(member);
+    tree.remove(file);
+    return tree;
+  }
+
+  private List<DaemonMember> runningBalancers() {
+    return cluster.running().stream().filter(member -> !member.name().startsWith("w")).toList();
+  }
+
+  /** A file's text; empty if it is not there. */
+  String text(DaemonMember member, String file) {
+    try {
+      Path there = files(member).resolve(file);
+      return Files.exists(there) ? Files.readString(there) : "";
+    } catch (IOException e) {
+      return ""; // it went that moment
+    }
+  }
+
+  /** The set's part of {@code files status}. */
+  static JsonNode status(DaemonMember member) {
+    try {
+      return member
+          .sendRequest(ControlCall.request("files-status").put("set", SET))
+          .result()
+          .path("sets")
+          .path(0);
+    } catch (IOException e) {
+      return MissingNode.getInstance(); // it starts, or ends
+    }
+  }
+
+  static JsonNode json(ExternalCommand.Result answer) {
+    try {
+      assertThat(answer.out()).as("%s", answer).startsWith("{");
+      return JSON.readTree(answer.out());
+    } catch (IOException e) {
+      throw new AssertionError(answer.toString(), e);
+    }
+  }
+
+  @Override
+  public void close() throws IOException, InterruptedException {
+    cluster.members().forEach(member -> gate(member).releaseBlockedCommands());
+    cluster.close();
+    network.close();
+  }
+}

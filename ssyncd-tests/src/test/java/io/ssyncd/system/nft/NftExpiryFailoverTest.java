@@ -1,0 +1,146 @@
+package io.ssyncd.system.nft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.L4Farm;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.IntSummaryStatistics;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** How much time clients have left on the next balancer, by what the last one's kernel says. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class NftExpiryFailoverTest {
+  private static final Logger log = LoggerFactory.getLogger(NftExpiryFailoverTest.class);
+
+  private static final String IDLE = "inet shop clients4";
+  private static final Duration IDLE_LIFE = Duration.ofMinutes(10);
+  private static final int MANY = 10_000;
+  private static final int SAMPLE = 1_000;
+
+  private static final String BUSY = "inet shop clients6";
+  private static final Duration BUSY_LIFE = Duration.ofMinutes(1);
+
+  /** What a record may be off by that nobody refreshes. */
+  private static final int EXACT_MS = 150;
+
+  /** One look, and a tenth of a busy client's time. */
+  private static final int BUSY_MS = 1_000 + 6_000;
+
+  private final long seed = System.nanoTime();
+  private final Random random = new Random(seed);
+
+  @TempDir Path dir;
+
+  @Test
+  void failoverKeepsIdleExpiryTimesAndShortensBusyOnesByAtMostATenth() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    log.info("seed {}", seed);
+    try (BalancerNetwork network = BalancerNetwork.of(3);
+        L4Farm farm = L4Farm.create(network.namespaces().subList(0, 2));
+        DaemonCluster cluster =
+            ClusterSpec.in(dir)
+                .onHosts(network.hosts())
+                .members("lb1", "lb2", "w1")
+                .witness("w1")
+                .addConfigLine("promotion.vip = [\"10.0.0.100\"]")
+                .addConfigLine(NftExample.section())
+                .addConfigLine(
+                    "nft.materialise = on-promotion") // else hardly anything is left to write then
+                .build()) {
+      NetworkNamespace first = network.namespaces().get(0);
+      NetworkNamespace second = network.namespaces().get(1);
+      for (NetworkNamespace balancer : List.of(first, second)) {
+        L4Farm.loadNftRules(balancer, rules());
+      }
+      farm.assignVip(first);
+      cluster.start();
+      DaemonMember leader = cluster.awaitLeader();
+      List<String> idle = L4Farm.clientAddresses(MANY, 0);
+      L4Farm.loadNftRules(first, elements(idle));
+      List<String> busy = L4Farm.clientAddresses(0, 200);
+      cluster.awaitCount("nft", IDLE, MANY);
+      long until = System.nanoTime() + Duration.ofSeconds(15).toNanos();
+      while (System.nanoTime() < until) {
+        farm.queryBackends(busy);
+      }
+
+      leader.kill();
+      farm.releaseVip(first);
+      DaemonMember next = cluster.member("lb2");
+      cluster.awaitThat("the next may take the address", () -> NftExample.isReady(next));
+
+      Collections.shuffle(idle, random);
+      List<String> some = idle.subList(0, SAMPLE);
+      // Those that are over first, first.
+      compare(BUSY, busy, first, second, "2001:db8:9::f", BUSY_LIFE, BUSY_MS);
+      compare(IDLE, some, first, second, "10.9.255.", IDLE_LIFE, EXACT_MS);
+    }
+  }
+
+  private static void compare(
+      String map,
+      List<String> clients,
+      NetworkNamespace last,
+      NetworkNamespace next,
+      String free,
+      Duration life,
+      int shortMs)
+      throws Exception {
+    NftExpiryTimeReader before = NftExpiryTimeReader.of(last, map, free, life.toMillis());
+    NftExpiryTimeReader after = NftExpiryTimeReader.of(next, map, free, life.toMillis());
+    Map<String, Long> had = before.readExpiryTimesMs(clients);
+    Map<String, Long> has = after.readExpiryTimesMs(clients);
+    IntSummaryStatistics lost =
+        clients.stream()
+            .collect(Collectors.summarizingInt(one -> (int) (had.get(one) - has.get(one))));
+    int error = (int) (before.errorMs() + after.errorMs());
+    log.info("{}: time lost in ms, to within {}: {}", map, error, lost);
+    assertThat(lost.getMin()).as("ms too long").isGreaterThanOrEqualTo(-EXACT_MS - error);
+    assertThat(lost.getMax()).as("ms too short").isLessThanOrEqualTo(shortMs + error);
+  }
+
+  /** Those of the example, but for a minute in the map of busy clients: a tenth is seen soon. */
+  private Path rules() throws IOException {
+    String text = Files.readString(NftExample.RULES);
+    int busy = text.indexOf("map clients6");
+    return Files.writeString(
+        dir.resolve("farm.nft"),
+        text.substring(0, busy) + text.substring(busy).replaceFirst("timeout 10m", "timeout 1m"));
+  }
+
+  /** With five to ten minutes left. */
+  private Path elements(List<String> clients) throws IOException {
+    String elements =
+        clients.stream()
+            .map(
+                client ->
+                    client
+                        + " expires "
+                        + random.nextInt(300_000, (int) IDLE_LIFE.toMillis())
+                        + "ms : 0x200")
+            .collect(Collectors.joining(",\n"));
+    return Files.writeString(
+        dir.resolve("elements.nft"), "add element " + IDLE + " {\n" + elements + "\n}\n");
+  }
+}
