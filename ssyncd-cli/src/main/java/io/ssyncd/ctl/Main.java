@@ -1,9 +1,13 @@
 package io.ssyncd.ctl;
 
 import io.ssyncd.cli.UsageErrorHandler;
-import io.ssyncd.ctl.CliContext.Format;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.CliContext.Format;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.terminal.Terminal;
+import io.ssyncd.ctl.terminal.TerminalColours;
 import io.ssyncd.daemon.Version;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -83,7 +87,7 @@ public final class Main implements Runnable, CliContext.Provider {
   private final PrintStream err;
   private final Terminal terminal;
 
-  Main(PrintStream out, PrintStream err, Terminal terminal) {
+  public Main(PrintStream out, PrintStream err, Terminal terminal) {
     this.out = out;
     this.err = err;
     this.terminal = terminal;
@@ -103,11 +107,11 @@ public final class Main implements Runnable, CliContext.Provider {
    * @param err receives errors, progress and reports
    * @return the exit code
    */
-  static int run(PrintStream out, PrintStream err, String... args) {
+  public static int run(PrintStream out, PrintStream err, String... args) {
     return run(Terminal.current(), out, err, args);
   }
 
-  static int run(Terminal terminal, PrintStream out, PrintStream err, String... args) {
+  public static int run(Terminal terminal, PrintStream out, PrintStream err, String... args) {
     Main main = new Main(out, err, terminal);
     CommandLine line = main.commandLine(CommandGroup.commandsToLoad(args));
     line.setExecutionExceptionHandler(

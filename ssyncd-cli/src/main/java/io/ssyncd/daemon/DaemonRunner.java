@@ -2,10 +2,10 @@ package io.ssyncd.daemon;
 
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.ControlDispatcher;
-import io.ssyncd.daemon.control.ControlSockets;
-import io.ssyncd.daemon.control.ExitCode;
-import io.ssyncd.daemon.control.OptionalService;
-import io.ssyncd.daemon.control.StatusPageData;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.socket.ControlSockets;
+import io.ssyncd.daemon.control.status.StatusPageData;
 import io.ssyncd.daemon.files.FileSetServicePart;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.legacy.LegacyCompatibility;

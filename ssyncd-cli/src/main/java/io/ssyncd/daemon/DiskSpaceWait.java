@@ -1,8 +1,8 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.daemon.control.ControlSockets;
-import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.daemon.control.NotInClusterHandler;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.node.warning.WarningCatalogue;

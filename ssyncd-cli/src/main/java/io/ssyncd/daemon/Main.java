@@ -3,7 +3,7 @@ package io.ssyncd.daemon;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.UsageErrorHandler;
 import io.ssyncd.daemon.check.SetupCheck;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.pair.BackgroundLauncher;
 import io.ssyncd.daemon.pair.PairOptions;

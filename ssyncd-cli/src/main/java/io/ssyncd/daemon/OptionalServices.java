@@ -1,8 +1,8 @@
 package io.ssyncd.daemon;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.OptionalService;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.data.NoDatasetsHandler;
 import io.ssyncd.daemon.files.FileSetServicePart;

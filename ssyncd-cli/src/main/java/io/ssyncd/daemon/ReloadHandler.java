@@ -3,9 +3,9 @@ package io.ssyncd.daemon;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * components that can apply them, and reports the keys that need a restart. An invalid file changes
  * nothing.
  */
-final class ReloadHandler implements ControlHandler {
+public final class ReloadHandler implements ControlHandler {
   private static final Logger log = LoggerFactory.getLogger(ReloadHandler.class);
 
   private final @Nullable Path file;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.tls.Authority;
 import java.io.IOException;

@@ -2,7 +2,8 @@ package io.ssyncd.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.ctl.status.StatusCommand;
+import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;

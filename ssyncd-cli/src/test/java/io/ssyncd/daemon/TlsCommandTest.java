@@ -2,7 +2,7 @@ package io.ssyncd.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon;
 
 import io.ssyncd.daemon.control.ControlDispatcher;
-import io.ssyncd.daemon.control.ControlSocket;
+import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.Entry;

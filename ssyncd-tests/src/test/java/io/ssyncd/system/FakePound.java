@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Listens where a Pound would, and says what no Pound says. */
-final class FakePound implements AutoCloseable {
+public final class FakePound implements AutoCloseable {
   private final Path socket;
   private final ServerSocketChannel server;
   private final List<SocketChannel> open = new CopyOnWriteArrayList<>();
@@ -33,7 +33,7 @@ final class FakePound implements AutoCloseable {
     this.server = server;
   }
 
-  static FakePound at(Path socket) throws IOException {
+  public static FakePound at(Path socket) throws IOException {
     Files.deleteIfExists(socket);
     ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     server.bind(UnixDomainSocketAddress.of(socket));
@@ -45,12 +45,12 @@ final class FakePound implements AutoCloseable {
   }
 
   /** Says this to whoever connects from now on, and then nothing more. */
-  void sendOnConnect(byte[] bytes) throws IOException {
+  public void sendOnConnect(byte[] bytes) throws IOException {
     sendOnConnect(bytes, false);
   }
 
   /** Says this to whoever connects from now on, and ends the stream. */
-  void sendOnConnectThenClose(byte[] bytes) throws IOException {
+  public void sendOnConnectThenClose(byte[] bytes) throws IOException {
     sendOnConnect(bytes, true);
   }
 
@@ -68,7 +68,7 @@ final class FakePound implements AutoCloseable {
   }
 
   /** To all that are connected. */
-  void sendToAll(byte[] bytes) throws IOException {
+  public void sendToAll(byte[] bytes) throws IOException {
     for (SocketChannel channel : open) {
       if (channel.isOpen()) {
         channel.write(ByteBuffer.wrap(bytes));
@@ -76,7 +76,7 @@ final class FakePound implements AutoCloseable {
     }
   }
 
-  int connections() {
+  public int connections() {
     return connections.get();
   }
 

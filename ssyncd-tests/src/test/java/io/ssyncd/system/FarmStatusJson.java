@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.testkit.DaemonMember;
 
 /** The part of a member's status that says where a farm's sessions come from. */
-final class FarmStatusJson {
+public final class FarmStatusJson {
   private FarmStatusJson() {}
 
-  static JsonNode of(DaemonMember member, String farm) {
+  public static JsonNode of(DaemonMember member, String farm) {
     return findEntry(member, "sources", farm);
   }
 

@@ -74,7 +74,7 @@ public final class JsonSchema {
   }
 
   /** How many objects were found where a field's parent is: for a test that wants some. */
-  static List<JsonNode> at(JsonNode document, String path) {
+  public static List<JsonNode> at(JsonNode document, String path) {
     List<JsonNode> now = List.of(document);
     for (String step : path.isEmpty() ? new String[0] : path.split("\\.")) {
       List<JsonNode> next = new ArrayList<>();

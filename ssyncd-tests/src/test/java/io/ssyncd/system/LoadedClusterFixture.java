@@ -18,14 +18,14 @@ import org.junit.jupiter.api.io.TempDir;
  * clients that come all the while, and a record of what was acknowledged: what disasters happen to.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-abstract class LoadedClusterFixture {
+public abstract class LoadedClusterFixture {
   private static final int CLIENTS_PER_SECOND = 100;
 
   @TempDir Path dir;
-  DaemonCluster cluster;
-  SteadyClientTraffic clients;
-  final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
-  final PauseDurations pauses = new PauseDurations();
+  public DaemonCluster cluster;
+  public SteadyClientTraffic clients;
+  public final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+  public final PauseDurations pauses = new PauseDurations();
 
   @BeforeEach
   void start() {
@@ -49,7 +49,7 @@ abstract class LoadedClusterFixture {
   }
 
   /** When the first client of one of these, of whom one will lead, was acknowledged. */
-  long awaitFirstAcknowledgedNanos(List<DaemonMember> followers) {
+  public long awaitFirstAcknowledgedNanos(List<DaemonMember> followers) {
     return cluster.await(
         "a client of the next leader acknowledged",
         () ->

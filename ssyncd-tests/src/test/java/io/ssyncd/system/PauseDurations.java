@@ -4,12 +4,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** How long a cluster acknowledged nothing, time after time: to be logged, not judged. */
-final class PauseDurations {
+public final class PauseDurations {
   private static final long NANOS_PER_MS = 1_000_000;
 
   private final List<Long> millis = new ArrayList<>();
 
-  void add(long fromNanos, long toNanos) {
+  public void add(long fromNanos, long toNanos) {
     millis.add((toNanos - fromNanos) / NANOS_PER_MS);
   }
 

@@ -13,7 +13,7 @@ import java.util.List;
  * The HTTP side of a balancer's Pound, which the stand-in does not have: a process on that balancer
  * that answers at 127.0.0.1:80 as one does whose backends are dead. Used by one thread.
  */
-final class PoundHttpSimulator implements AutoCloseable {
+public final class PoundHttpSimulator implements AutoCloseable {
   private static final int PORT = 80;
   private static final int UNAVAILABLE = 503;
 
@@ -25,7 +25,7 @@ final class PoundHttpSimulator implements AutoCloseable {
    *
    * @param java the program, which is what keepalived tells it by
    */
-  PoundHttpSimulator(Host host, Path java) throws IOException {
+  public PoundHttpSimulator(Host host, Path java) throws IOException {
     command =
         new ProcessBuilder(
                 host.command(
@@ -63,12 +63,12 @@ final class PoundHttpSimulator implements AutoCloseable {
     server.start();
   }
 
-  long pid() {
+  public long pid() {
     return process.pid();
   }
 
   /** Takes requests, and answers none. */
-  void suspend() {
+  public void suspend() {
     ExternalCommand.run(List.of("kill", "-STOP", Long.toString(pid()))).assertSuccess();
   }
 
@@ -78,7 +78,7 @@ final class PoundHttpSimulator implements AutoCloseable {
   }
 
   /** Anew, after {@link #close}. */
-  void start() throws IOException {
+  public void start() throws IOException {
     process = command.start();
   }
 

@@ -9,7 +9,7 @@ import io.ssyncd.testkit.SteadyClientTraffic;
 import java.util.Set;
 
 /** What must hold once a disaster is over. */
-final class RecoveryAssertions {
+public final class RecoveryAssertions {
   private RecoveryAssertions() {}
 
   /**
@@ -18,7 +18,7 @@ final class RecoveryAssertions {
    *
    * @return the leader
    */
-  static DaemonMember check(
+  public static DaemonMember check(
       DaemonCluster cluster, AcknowledgedSessions acknowledged, SteadyClientTraffic clients) {
     clients.stop();
     DaemonMember leader = cluster.awaitLeader();

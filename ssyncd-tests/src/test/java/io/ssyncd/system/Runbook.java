@@ -12,17 +12,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** The commands of a page of the manual, by its headings. */
-final class Runbook {
+public final class Runbook {
   private static final Pattern HEADING = Pattern.compile("## (.*)");
   private static final Pattern COMMAND = Pattern.compile(" {4,}(lb\\d|all|ca|web\\d?)# (.*)");
 
   private final Map<String, List<Line>> steps = new LinkedHashMap<>();
 
   /** A command and the host it is given on; {@code all}: on each balancer. */
-  record Line(String host, String command) {}
+  public record Line(String host, String command) {}
 
   /** Reads pages below {@code docs} as one procedure, in the given order. */
-  static Runbook read(String... pages) {
+  public static Runbook read(String... pages) {
     Runbook runbook = new Runbook();
     for (String page : pages) {
       runbook.add(Path.of("..", "docs", page));
@@ -49,16 +49,16 @@ final class Runbook {
   }
 
   /** The names of all steps, in order. */
-  List<String> steps() {
+  public List<String> steps() {
     return List.copyOf(steps.keySet());
   }
 
-  List<Line> commands(String step) {
+  public List<Line> commands(String step) {
     return steps.getOrDefault(step, List.of());
   }
 
   /** Returns the commands of all steps, in order. */
-  List<Line> commands() {
+  public List<Line> commands() {
     return steps.values().stream().flatMap(List::stream).toList();
   }
 }

@@ -6,13 +6,13 @@ import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 
 /** What {@code -o json write} says. */
-final class WriteReportJson {
+public final class WriteReportJson {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private WriteReportJson() {}
 
   /** The report on the one scope that was written. */
-  static JsonNode of(ExternalCommand.Result answer) throws IOException {
+  public static JsonNode of(ExternalCommand.Result answer) throws IOException {
     JsonNode scopes = JSON.readTree(answer.out()).path("scopes");
     if (scopes.size() != 1) {
       throw new AssertionError("not one scope: " + answer);

@@ -2,6 +2,33 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.UntrustedText;
+import io.ssyncd.daemon.control.cluster.DrainHandler;
+import io.ssyncd.daemon.control.cluster.LeaderAwaitingHandler;
+import io.ssyncd.daemon.control.cluster.MaintenanceHandler;
+import io.ssyncd.daemon.control.cluster.MembershipHandlers;
+import io.ssyncd.daemon.control.cluster.PingHandler;
+import io.ssyncd.daemon.control.cluster.QuitHandler;
+import io.ssyncd.daemon.control.cluster.SwitchHandler;
+import io.ssyncd.daemon.control.records.ClearHandler;
+import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
+import io.ssyncd.daemon.control.records.PairModeWriteHandler;
+import io.ssyncd.daemon.control.records.PurgeHandler;
+import io.ssyncd.daemon.control.records.RecordQueryHandlers;
+import io.ssyncd.daemon.control.records.SnapshotHandlers;
+import io.ssyncd.daemon.control.records.StartStopHandlers;
+import io.ssyncd.daemon.control.records.WatchHandler;
+import io.ssyncd.daemon.control.records.WriteHandler;
+import io.ssyncd.daemon.control.status.DigestHandler;
+import io.ssyncd.daemon.control.status.RecordDiffHandler;
+import io.ssyncd.daemon.control.status.StatusHandlers;
+import io.ssyncd.daemon.control.status.TopHandler;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
@@ -90,7 +117,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
         });
   }
 
-  Set<String> commandNames() {
+  public Set<String> commandNames() {
     return Collections.unmodifiableSet(byName.keySet());
   }
 

@@ -12,4 +12,5 @@
 @NullMarked
 package io.ssyncd.daemon.control;
 
+import io.ssyncd.daemon.control.socket.ControlSocket;
 import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.data;
 
-import io.ssyncd.daemon.control.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.data.DataConfig;

@@ -2,8 +2,8 @@ package io.ssyncd.daemon.data;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.OptionalService;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.metrics.DatasetCollector;
 import io.ssyncd.data.Datasets;
 import io.ssyncd.node.Warning;

@@ -1,9 +1,9 @@
 package io.ssyncd.daemon.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.IOException;
 import java.util.Map;
 

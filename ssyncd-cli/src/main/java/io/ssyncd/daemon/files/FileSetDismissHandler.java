@@ -3,9 +3,9 @@ package io.ssyncd.daemon.files;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.files.Dismissal;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;
@@ -17,7 +17,7 @@ import java.util.List;
  * Handles {@code files-dismiss}, which marks conflict copies as resolved. Unlike the other file set
  * commands, this one also works on a member that does not hold the file set.
  */
-final class FileSetDismissHandler implements ControlHandler {
+public final class FileSetDismissHandler implements ControlHandler {
   private final FileSets sets;
 
   FileSetDismissHandler(FileSets sets) {

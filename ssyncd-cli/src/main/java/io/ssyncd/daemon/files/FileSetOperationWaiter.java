@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.files;
 
-import io.ssyncd.daemon.control.ControlResponse;
+import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;

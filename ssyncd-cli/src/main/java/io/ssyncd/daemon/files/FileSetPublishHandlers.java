@@ -1,11 +1,11 @@
 package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlClientCredentials;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
-import io.ssyncd.daemon.control.NotPermittedException;
+import io.ssyncd.daemon.control.api.ControlClientCredentials;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSets;

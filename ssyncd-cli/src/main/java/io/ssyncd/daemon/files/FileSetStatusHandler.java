@@ -1,9 +1,9 @@
 package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;
@@ -16,7 +16,7 @@ import java.util.List;
  * Handles {@code files-status}, which reports whether all members have the same files. Uses the
  * members' last reports, or a new scan if the request asks for verification.
  */
-final class FileSetStatusHandler implements ControlHandler {
+public final class FileSetStatusHandler implements ControlHandler {
   private final FileSets sets;
 
   FileSetStatusHandler(FileSets sets) {

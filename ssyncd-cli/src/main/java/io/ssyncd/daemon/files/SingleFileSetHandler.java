@@ -1,10 +1,10 @@
 package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
-import io.ssyncd.daemon.control.NotPermittedException;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;
@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
  * Base class for commands that act on the one file set named in the request. Converts a rejection
  * into an exit code.
  */
-abstract class SingleFileSetHandler implements ControlHandler {
+public abstract class SingleFileSetHandler implements ControlHandler {
   /**
    * Rejections that a retry may overcome: another change was published first, or files are still
    * being written.

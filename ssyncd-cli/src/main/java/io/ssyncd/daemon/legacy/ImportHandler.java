@@ -1,11 +1,11 @@
 package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ClusterCall;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
-import io.ssyncd.daemon.control.NotPermittedException;
+import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.settings.HostPort;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.RecordImport;
@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * second. Only one import runs at a time. The import stops when the client cancels or disconnects,
  * and the records imported so far are kept.
  */
-final class ImportHandler implements ControlHandler {
+public final class ImportHandler implements ControlHandler {
   /**
    * The accepted range of the Linux timer frequency (HZ), which converts xt_recent timestamps from
    * jiffies.

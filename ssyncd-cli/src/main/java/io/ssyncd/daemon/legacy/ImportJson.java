@@ -2,7 +2,7 @@ package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.source.pair.DumpEnd;
 import io.ssyncd.source.pair.ImportReport;
 import java.util.Locale;

@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.LegacyListingWriter;
-import io.ssyncd.daemon.control.ControlRequestDispatcher;
-import io.ssyncd.daemon.control.ControlResponse;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * result exactly as the C++ daemon did, including its typos. The legacy protocol has no error
  * responses, so a failure produces the legacy error text or is only logged.
  */
-final class LegacyCommandTranslator {
+public final class LegacyCommandTranslator {
   /**
    * The limit on the total size of all responses being built or sent. A response that exceeds the
    * limit is truncated. The legacy tool accepts a response of this size.

@@ -1,9 +1,9 @@
 package io.ssyncd.daemon.legacy;
 
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.daemon.control.ControlHandler;
-import io.ssyncd.daemon.control.ControlRequestDispatcher;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.legacy;
 
-import io.ssyncd.daemon.control.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
 import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;

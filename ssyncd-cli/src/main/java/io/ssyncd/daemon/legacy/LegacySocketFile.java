@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.legacy;
 
-import io.ssyncd.daemon.control.SocketProbe;
+import io.ssyncd.daemon.control.socket.SocketProbe;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.node.Strangers;
@@ -75,7 +75,7 @@ public final class BackgroundLauncher {
     boolean alreadyExisted =
         Files.exists(
             startupOutput); // An existing startup output file may belong to a daemon that is still
-                            // running.
+    // running.
     Process daemon;
     try {
       if (logFile.toAbsolutePath().getParent() != null) {

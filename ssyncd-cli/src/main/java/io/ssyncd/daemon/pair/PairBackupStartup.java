@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.pair;
 
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.atomix.Introduce;

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.pair;
 
 import com.typesafe.config.ConfigUtil;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.HostPort;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;

@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.pair;
 
-import io.ssyncd.daemon.control.ControlSocket;
-import io.ssyncd.daemon.control.ExitCode;
 import io.ssyncd.daemon.control.NotInClusterHandler;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.pair;
 
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.DiskErrors;
 
 /** Thrown when a member cannot start in pair mode. The message tells the operator what to fix. */

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.pair;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigUtil;
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.ConfigSource;
 import io.ssyncd.daemon.settings.HostPort;
 import io.ssyncd.daemon.settings.SettingsException;

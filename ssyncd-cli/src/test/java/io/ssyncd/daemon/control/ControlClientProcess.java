@@ -2,6 +2,7 @@ package io.ssyncd.daemon.control;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.ssyncd.daemon.control.api.ControlAccessRole;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -17,7 +18,7 @@ import java.nio.file.Path;
  * standard input. Prints the first line of each answer. Needs no class but this and {@link
  * ControlAccessRole}, which chooses the socket as the tool has it do.
  */
-final class ControlClientProcess {
+public final class ControlClientProcess {
   private ControlClientProcess() {}
 
   /** Asks. */

@@ -1,5 +1,8 @@
 package io.ssyncd.daemon.control;
 
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.daemon.control.api.SecretRedactor;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.HostRecords;
@@ -27,9 +30,9 @@ import java.util.function.Predicate;
  * name; both have 10.0.0.10:8080 and 10.0.0.11:8081. Sessions are kept there by labels, or by
  * positions as the first release did.
  */
-final class FakeLocalRecordView implements HostRecords {
+public final class FakeLocalRecordView implements HostRecords {
   /** What the daemon keeps. */
-  static final List<EndpointFactory> KINDS =
+  public static final List<EndpointFactory> KINDS =
       List.of(
           new PoundEndpoints(PoundLinkConfig::of, Map.of(), ""),
           new RecentEndpoints(RecentConfig.defaults()),
@@ -39,26 +42,26 @@ final class FakeLocalRecordView implements HostRecords {
               List.of()));
 
   static final long PORT_443 = 0x8000_0000L + 443;
-  static final long WEB = 0xdead_beefL;
-  static final long UNNAMED = 0x1234_5678L;
+  public static final long WEB = 0xdead_beefL;
+  public static final long UNNAMED = 0x1234_5678L;
 
   /** A service that this host has not. */
-  static final long ELSEWHERE = 0x0bad_f00dL;
+  public static final long ELSEWHERE = 0x0bad_f00dL;
 
   private static final List<String> NAMES = List.of("web", "");
   private static final List<Long> SERVICES = List.of(WEB, UNNAMED);
   private static final List<Long> BACKENDS = List.of(backend(0), backend(1));
 
   /** How often it was asked how something is shown. */
-  int lookupCount;
+  public int lookupCount;
 
   /** What is told of records there. */
-  static RecordJsonConverter json() {
+  public static RecordJsonConverter json() {
     return new RecordJsonConverter(new ConfiguredRecordKinds(KINDS), new FakeLocalRecordView());
   }
 
   /** Records for somebody who may not see secrets. */
-  static SecretRedactor masked(Predicate<SessionKey> secret) {
+  public static SecretRedactor masked(Predicate<SessionKey> secret) {
     return new SecretRedactor(secret, json(), false, false);
   }
 
@@ -68,7 +71,7 @@ final class FakeLocalRecordView implements HostRecords {
   }
 
   /** A session by labels. */
-  static HttpSession session(long service, String key, int backend) {
+  public static HttpSession session(long service, String key, int backend) {
     return new HttpSession(
         new HttpKey("shop", PORT_443, service, Bytes.utf8(key)),
         backend(backend),
@@ -77,7 +80,7 @@ final class FakeLocalRecordView implements HostRecords {
   }
 
   /** A session by positions. */
-  static HttpSession sessionByPosition(int service, String key, int backend) {
+  public static HttpSession sessionByPosition(int service, String key, int backend) {
     return new HttpSession(
         new HttpKey("shop", 0, service, Bytes.utf8(key)),
         backend,

@@ -2,6 +2,8 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.daemon.control.api.ControlClientCredentials;
+import io.ssyncd.daemon.control.api.ControlResponse;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.LegacyListingWriter;
+import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.HttpSession;
 import java.io.ByteArrayOutputStream;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What a node answers of sessions that it keeps by labels and by positions. */
 @Timeout(120)
-class SessionLocationOutputTest {
+public class SessionLocationOutputTest {
   private static final List<HttpSession> SESSIONS =
       List.of(
           session(ELSEWHERE, "lost", 0),

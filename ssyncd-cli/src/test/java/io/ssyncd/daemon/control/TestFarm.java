@@ -34,18 +34,18 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /** A farm whose process has these sessions and takes all that is written. */
-final class TestFarm implements EndpointFactory, Endpoint, SessionSource, SessionSink {
+public final class TestFarm implements EndpointFactory, Endpoint, SessionSource, SessionSink {
   private final FakeLocalRecordView places = new FakeLocalRecordView();
   private final List<HttpSession> sessions;
   private final Predicate<SessionKey> secret;
 
-  TestFarm(List<HttpSession> sessions, Predicate<SessionKey> secret) {
+  public TestFarm(List<HttpSession> sessions, Predicate<SessionKey> secret) {
     this.sessions = sessions;
     this.secret = secret;
   }
 
   /** A cluster of one that holds them. */
-  SyncNode start(Path dir) throws Exception {
+  public SyncNode start(Path dir) throws Exception {
     TreeMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       members.put("a", new LogConfig.MemberAddress("127.0.0.1", free.getLocalPort(), false));

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.pair;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.daemon.control.ExitCode;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.node.Warning;

@@ -15,7 +15,15 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.peers.RaftPeer;
+import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.storage.LogFiles;
+import io.ssyncd.log.atomix.storage.LogSyncer;
+import io.ssyncd.log.atomix.storage.SegmentDisk;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -66,7 +74,7 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   /** Creates a log in which a test can inject network and disk faults. */
-  AtomixLog(
+  public AtomixLog(
       LogConfig config,
       AtomixTuning tuning,
       PartitionFilter partitionFilter,

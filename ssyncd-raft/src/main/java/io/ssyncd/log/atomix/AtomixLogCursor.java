@@ -10,6 +10,8 @@ import io.ssyncd.log.LogCursor;
 import io.ssyncd.log.LogSlice;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LoggedEntry;
+import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import io.ssyncd.log.atomix.storage.ReaderSafeCompaction;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,12 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.peers.RaftPeerProber;
+import io.ssyncd.log.atomix.roster.ClusterInfo;
+import io.ssyncd.log.atomix.roster.LostLogGuard;
+import io.ssyncd.log.atomix.roster.Membership;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

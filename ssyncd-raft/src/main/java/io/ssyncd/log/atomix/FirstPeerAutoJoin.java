@@ -2,7 +2,10 @@ package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.net.JoinService;
+import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.roster.Membership;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

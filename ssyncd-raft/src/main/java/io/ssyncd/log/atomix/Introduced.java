@@ -1,6 +1,9 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.roster.MemberList;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collections;

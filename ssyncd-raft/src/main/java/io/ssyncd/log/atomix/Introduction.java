@@ -1,6 +1,8 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
 import java.util.Optional;
 
 /**

@@ -14,8 +14,14 @@ import io.atomix.protocols.raft.utils.LoadMonitor;
 import io.atomix.utils.concurrent.SingleThreadContext;
 import io.atomix.utils.concurrent.ThreadContext;
 import io.atomix.utils.concurrent.ThreadContextFactory;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteLedger;
+import io.ssyncd.log.atomix.storage.ConfigurationStore;
+import io.ssyncd.log.atomix.storage.GuardedLogWriter;
+import io.ssyncd.log.atomix.storage.IndexedRaftLog;
+import io.ssyncd.log.atomix.storage.SnapshotTaker;
+import io.ssyncd.log.atomix.storage.SyncedSnapshotStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -33,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Atomix reads the previous vote here before it grants another. It stores each vote here before
  * it responds or requests votes for itself (Raft paper, Figure 2). Pre-votes are not stored.
  */
-final class ServerContext extends RaftContext {
+public final class ServerContext extends RaftContext {
   /**
    * Always reports high load, which suppresses Atomix's own snapshots. Its constructor requires a
    * thread context, which is closed right afterwards.
@@ -79,7 +85,7 @@ final class ServerContext extends RaftContext {
   }
 
   /** Sets the listener that runs on the Raft thread whenever the commit index advances. */
-  void setCommitListener(Runnable listener) {
+  public void setCommitListener(Runnable listener) {
     commitListener = listener;
   }
 

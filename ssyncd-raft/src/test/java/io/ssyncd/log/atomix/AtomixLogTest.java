@@ -9,8 +9,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The contract, kept by the adapter for Atomix. */
 @Execution(ExecutionMode.CONCURRENT)
-class AtomixLogTest extends ReplicatedLogContract {
-  static final AtomixTuning SMALL =
+public class AtomixLogTest extends ReplicatedLogContract {
+  public static final AtomixTuning SMALL =
       new AtomixTuning(
           AtomixTuning.MIN_SEGMENT_BYTES,
           4L * AtomixTuning.MIN_SEGMENT_BYTES,

@@ -15,6 +15,7 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.MembersContract;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.atomix.codec.WireFormat;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
 import java.nio.file.Path;

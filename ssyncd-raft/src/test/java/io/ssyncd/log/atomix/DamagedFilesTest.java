@@ -9,6 +9,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
+import io.ssyncd.log.atomix.storage.ConfigurationFile;
 import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.ByteBuffer;

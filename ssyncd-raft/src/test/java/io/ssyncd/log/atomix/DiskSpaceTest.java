@@ -9,6 +9,8 @@ import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.storage.LogFiles;
+import io.ssyncd.log.atomix.storage.SegmentDisk;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.atomix.protocols.raft.RaftServer;
+import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.disk.VoteLedger;
 import java.nio.file.Files;
 import java.nio.file.Path;

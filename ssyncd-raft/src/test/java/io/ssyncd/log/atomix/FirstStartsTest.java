@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.atomix.guard.CommitCheck;
 import io.ssyncd.session.RandomRecords;
 import java.nio.file.Path;
 import java.util.List;

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.log.LogCluster;
+import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;

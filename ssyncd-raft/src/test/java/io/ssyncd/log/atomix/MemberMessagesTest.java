@@ -5,6 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.peers.Probe;
+import io.ssyncd.log.atomix.roster.ClusterInfo;
+import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.server.MemberChangeResult;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
@@ -16,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * What members and those who want to be one tell each other, as the first release has its bytes:
- * both releases are in one cluster while it is upgraded. {@link MemberListTest} has those of the
+ * both releases are in one cluster while it is upgraded. {@code MemberListTest} has those of the
  * log.
  */
 class MemberMessagesTest {

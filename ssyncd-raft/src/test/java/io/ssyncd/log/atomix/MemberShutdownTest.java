@@ -15,6 +15,8 @@ import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.net.PartitionFilter;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
+import io.ssyncd.log.atomix.storage.LogEnd;
+import io.ssyncd.log.atomix.storage.LogFiles;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;

@@ -1,5 +1,8 @@
 package io.ssyncd.log.atomix;
 
+import io.ssyncd.log.atomix.storage.LogFiles;
+import io.ssyncd.log.atomix.storage.LogSyncer;
+import io.ssyncd.log.atomix.storage.SegmentDisk;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -18,7 +21,7 @@ import java.util.concurrent.locks.LockSupport;
  * for copies; what was written after it is there or is not, page by page, and so are new names: the
  * operating system writes in any order.
  */
-final class PowerLossDisk implements LogSyncer.Disk {
+public final class PowerLossDisk implements LogSyncer.Disk {
   private static final String LOG = "*.log";
   private static final String ALL_BUT_LOG = "*[!g]";
   private static final int PAGE_BYTES = 4096;

@@ -7,6 +7,9 @@ import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.storage.LogFiles;
+import io.ssyncd.log.atomix.storage.LogSyncer;
+import io.ssyncd.log.atomix.storage.SegmentDisk;
 import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -28,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * All members lose their power at once and start from what was on their disks: nothing that was
  * acknowledged is lost. What is on a disk is known from a copy that is taken at each sync.
  */
-class PowerLossTest {
+public class PowerLossTest {
   private static final int ROUNDS = 4;
   private static final int MOST_ENTRIES = 120;
   private static final Duration LONG = Duration.ofSeconds(60);

@@ -7,6 +7,7 @@ import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.storage.LogSyncer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** One member's disk takes 300 ms for a sync, as a worn one does. */
 @Execution(ExecutionMode.CONCURRENT)
-class SlowDiskTest {
+public class SlowDiskTest {
   private static final int ENTRIES = 40;
 
   @TempDir Path directory;

@@ -28,8 +28,30 @@ import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingMachine;
+import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
+import io.ssyncd.log.atomix.guard.ConfigurationTracker;
+import io.ssyncd.log.atomix.guard.ElectionEligibility;
+import io.ssyncd.log.atomix.guard.GuardedProtocol;
+import io.ssyncd.log.atomix.roster.LostLogGuard;
+import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
+import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
+import io.ssyncd.log.atomix.storage.AckRecordingDisk;
+import io.ssyncd.log.atomix.storage.GuardedLogWriter;
+import io.ssyncd.log.atomix.storage.LogEnd;
+import io.ssyncd.log.atomix.storage.LogFiles;
+import io.ssyncd.log.atomix.storage.LogSyncer;
+import io.ssyncd.log.atomix.storage.SegmentDisk;
+import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -51,7 +73,7 @@ import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /** Member C of three without a network: what A and B say to it, the test says. */
-final class StandaloneRaftServer implements AutoCloseable {
+public final class StandaloneRaftServer implements AutoCloseable {
   private static final long TIME = 1_700_000_000_000L;
   private static final long SESSION_MILLIS = 60_000;
 
@@ -64,19 +86,19 @@ final class StandaloneRaftServer implements AutoCloseable {
   private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
 
   /** The clock by which the guards judge when a member was last heard, in nanoseconds. */
-  final AtomicLong contactClock = new AtomicLong();
+  public final AtomicLong contactClock = new AtomicLong();
 
   final Ledgers ledgers;
-  final ServerContext context;
-  final LogSyncer syncer;
-  final RecordingMachine machine = new RecordingMachine();
-  final RaftStorage storage;
+  public final ServerContext context;
+  public final LogSyncer syncer;
+  public final RecordingMachine machine = new RecordingMachine();
+  public final RaftStorage storage;
   final LogConfig config;
   private final SnapshotTaker taker;
   private final StateMachineServiceType type;
 
   /** Without {@link GuardedProtocol}: what it is told goes to Atomix as it is. */
-  StandaloneRaftServer(Path directory, Duration election)
+  public StandaloneRaftServer(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     this(directory, election, disk(directory), false);
   }
@@ -88,7 +110,7 @@ final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /** With {@link GuardedProtocol}. */
-  static StandaloneRaftServer guarded(Path directory, Duration election)
+  public static StandaloneRaftServer guarded(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     return new StandaloneRaftServer(directory, election, disk(directory), true);
   }
@@ -209,16 +231,16 @@ final class StandaloneRaftServer implements AutoCloseable {
   /**
    * From now on A and B answer so to such requests, or fail so; all others are under way for ever.
    */
-  void stubResponse(String what, Object answer) {
+  public void stubResponse(String what, Object answer) {
     answers.put(what, answer);
   }
 
-  int sentCount(String what) {
+  public int sentCount(String what) {
     return sent.getOrDefault(what, 0);
   }
 
   /** Up to which entry this server, as a leader, told another one that it is committed. */
-  long commitIndexSentTo(String member) {
+  public long commitIndexSentTo(String member) {
     return sentCommitIndexes.getOrDefault(MemberId.from(member), 0L);
   }
 
@@ -226,7 +248,7 @@ final class StandaloneRaftServer implements AutoCloseable {
     return handlers.get(handler).apply(request).get(5, TimeUnit.SECONDS);
   }
 
-  boolean grantsVote(String candidate, long term) throws Exception {
+  public boolean grantsVote(String candidate, long term) throws Exception {
     VoteResponse answer =
         (VoteResponse)
             ask(
@@ -240,7 +262,7 @@ final class StandaloneRaftServer implements AutoCloseable {
     return answer.voted();
   }
 
-  boolean grantsPreVote(String candidate, long term) throws Exception {
+  public boolean grantsPreVote(String candidate, long term) throws Exception {
     PollResponse answer =
         (PollResponse)
             ask(
@@ -254,13 +276,13 @@ final class StandaloneRaftServer implements AutoCloseable {
     return answer.accepted();
   }
 
-  AppendResponse append(
+  public AppendResponse append(
       String leader, long term, long previous, long previousTerm, List<RaftLogEntry> entries)
       throws Exception {
     return append(leader, term, previous, previousTerm, entries, 0);
   }
 
-  AppendResponse append(
+  public AppendResponse append(
       String leader,
       long term,
       long previous,
@@ -282,7 +304,7 @@ final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /** Entries that open a session and let it propose: each one's text is its index. */
-  List<RaftLogEntry> proposals(long term, int count) {
+  public List<RaftLogEntry> proposals(long term, int count) {
     List<RaftLogEntry> entries = new ArrayList<>();
     byte[] config = Serializer.using(type.namespace()).encode(new ServiceConfig());
     entries.add(
@@ -325,7 +347,8 @@ final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /** Sends a snapshot, in one piece. */
-  InstallResponse install(String leader, long term, long index, byte[] data) throws Exception {
+  public InstallResponse install(String leader, long term, long index, byte[] data)
+      throws Exception {
     return (InstallResponse)
         ask(
             "registerInstallHandler",
@@ -342,15 +365,15 @@ final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /** Takes a snapshot; what else has to happen for it to count is up to the test. */
-  CompletableFuture<Void> takeSnapshot() {
+  public CompletableFuture<Void> takeSnapshot() {
     return taker.requestSnapshot(() -> {});
   }
 
-  void tick() throws TimeoutException {
+  public void tick() throws TimeoutException {
     new ServerThread(context).runAndWait(taker::tick, Duration.ofSeconds(10));
   }
 
-  void heartbeat(String leader, long term) throws Exception {
+  public void heartbeat(String leader, long term) throws Exception {
     append(leader, term, 0, 0, List.of());
   }
 

@@ -16,7 +16,7 @@ import io.ssyncd.node.ClusterService;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.system.RecordLines;
-import io.ssyncd.system.ReleasedDataArchive;
+import io.ssyncd.system.storage.ReleasedDataArchive;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.testkit.release.Releases;

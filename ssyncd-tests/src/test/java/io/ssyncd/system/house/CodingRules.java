@@ -93,7 +93,7 @@ final class CodingRules {
                       (call.getTargetOwner().getSimpleName() + "." + call.getName())
                           .matches(
                               "(Http|Opaque)Key\\.key|SessionKey\\.order|EndpointFactory\\.identityOf"
-                                  + "|RecordJsonConverter\\.(of|key|identity|name)")));
+                                  + "|RecordJsonConverter\\.(recordToJson|keyToJson|identityFields|keyAlias)")));
 
   /** The test kit and the benchmarks are not part of the product. */
   @ArchTest

@@ -2,7 +2,7 @@ package io.ssyncd.system.house;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.system.ReleasedDataArchive;
+import io.ssyncd.system.storage.ReleasedDataArchive;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SortedSet;

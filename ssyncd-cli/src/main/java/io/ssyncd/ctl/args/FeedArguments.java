@@ -1,0 +1,67 @@
+package io.ssyncd.ctl.args;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.ctl.client.CliContext;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Spec.Target;
+
+/**
+ * The arguments of {@code ssyncdctl start} and {@code stop}: either {@code http FARM}, or another
+ * record kind without a name.
+ */
+public final class FeedArguments {
+  @Spec(Target.MIXEE)
+  private @Nullable CommandSpec spec;
+
+  @Parameters(
+      index = "0",
+      paramLabel = "http|recent|nft",
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
+      description = "The record kind.")
+  private String kind = RecordKindArgument.HTTP;
+
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "FARM",
+      description = "The name of the farm. Required after http; omit it after recent or nft.")
+  private @Nullable String farm;
+
+  public String kind() {
+    return kind;
+  }
+
+  public boolean isHttp() {
+    return kind.equals(RecordKindArgument.HTTP);
+  }
+
+  /** Describes the selection for messages, such as {@code farm shop}. */
+  @Override
+  public String toString() {
+    RecordKindLabels nouns = RecordKindLabels.of(kind);
+    return farm == null ? nouns.allScopesLabel() : nouns.scope() + " " + farm;
+  }
+
+  public ObjectNode buildRequest(String commandName) {
+    if (isHttp() != (farm != null)) {
+      throw new ParameterException(
+          Objects.requireNonNull(spec).commandLine(),
+          isHttp()
+              ? commandName + " http requires the name of a farm"
+              : commandName
+                  + " "
+                  + kind
+                  + " applies to "
+                  + RecordKindLabels.of(kind).allScopesLabel()
+                  + " and takes no name");
+    }
+    ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);
+    return farm == null ? request : request.put("scope", farm);
+  }
+}

@@ -1,0 +1,80 @@
+package io.ssyncd.ctl.args;
+
+import io.ssyncd.session.Kind;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/**
+ * Converts and completes a record kind on the command line. Completion offers only the built-in
+ * kinds. The daemon, not this class, checks whether a kind is configured.
+ */
+public class RecordKindArgument implements ITypeConverter<String>, Iterable<String> {
+  /**
+   * The record kind of Pound sticky sessions. Output for this kind must match the legacy C++ tool.
+   */
+  public static final String HTTP = "http";
+
+  /** The record kind of xt_recent entries. Output for this kind must match the legacy C++ tool. */
+  public static final String RECENT = "recent";
+
+  /** The record kind of nftables map elements. */
+  public static final String NFT = "nft";
+
+  private final List<String> completions;
+
+  RecordKindArgument() {
+    this(Stream.empty());
+  }
+
+  private RecordKindArgument(Stream<String> more) {
+    Stream<String> ours = allKindNames().stream().filter(word -> !word.equals(Kind.CUSTOM.word()));
+    this.completions = Stream.concat(ours, more).toList();
+  }
+
+  @Override
+  public String convert(String typed) {
+    String word = typed.toLowerCase(Locale.ROOT);
+    if (completions.contains(word) || allKindNames().contains(word)) {
+      return word;
+    }
+    throw new TypeConversionException(
+        "expected one of "
+            + completions.toString().toUpperCase(Locale.ROOT)
+            + " (case-insensitive) but was '"
+            + typed
+            + "'");
+  }
+
+  @Override
+  public Iterator<String> iterator() {
+    return completions.iterator();
+  }
+
+  /** Returns the command-line names of all record kinds, including the custom kind. */
+  static List<String> allKindNames() {
+    return Arrays.stream(Kind.values()).map(Kind::word).toList();
+  }
+
+  /** Accepts a record kind or the word {@code mode}, as in {@code ssyncdctl show mode}. */
+  public static final class OrMode extends RecordKindArgument {
+    public static final String MODE = "mode";
+
+    OrMode() {
+      super(Stream.of(MODE));
+    }
+  }
+
+  /** Accepts a record kind or the word {@code all}, as in {@code ssyncdctl write all}. */
+  public static final class OrAll extends RecordKindArgument {
+    public static final String ALL = "all";
+
+    OrAll() {
+      super(Stream.of(ALL));
+    }
+  }
+}

@@ -1,0 +1,28 @@
+package io.ssyncd.ctl.args;
+
+/**
+ * The words that messages use for one record kind.
+ *
+ * @param scope the container of the records: "farm", "table" or "map"
+ * @param records the plural name of the records
+ * @param cleared the phrase that follows the count in the output of {@code ssyncdctl clear}
+ */
+public record RecordKindLabels(String scope, String records, String cleared) {
+  public static RecordKindLabels of(String kind) {
+    return switch (kind) {
+      case RecordKindArgument.HTTP ->
+          new RecordKindLabels("farm", "HTTP sessions", "sessions removed from this host's Pound");
+      case RecordKindArgument.RECENT ->
+          new RecordKindLabels(
+              "table", "recent entries", "entries removed from this host's kernel");
+      case RecordKindArgument.NFT ->
+          new RecordKindLabels("map", "nft elements", "elements removed from this host's kernel");
+      default -> new RecordKindLabels("table", kind + " entries", "records removed from this host");
+    };
+  }
+
+  /** Returns a phrase such as "all farms" or "all tables". */
+  public String allScopesLabel() {
+    return "all " + scope + "s";
+  }
+}

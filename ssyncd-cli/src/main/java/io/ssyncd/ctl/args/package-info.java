@@ -1,0 +1,8 @@
+/**
+ * Parses the arguments that several commands share, such as record kinds, filters and durations.
+ * Start with {@link FeedArguments}.
+ */
+@NullMarked
+package io.ssyncd.ctl.args;
+
+import org.jspecify.annotations.NullMarked;

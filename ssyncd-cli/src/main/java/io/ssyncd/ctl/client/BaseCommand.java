@@ -1,0 +1,34 @@
+package io.ssyncd.ctl.client;
+
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/**
+ * The base class of the subcommands of {@code ssyncdctl}. It passes the {@link CliContext} of the
+ * root command to a subcommand at any depth. The root command must be a {@link
+ * CliContext.Provider}.
+ */
+public abstract class BaseCommand implements Callable<Integer> {
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  /**
+   * Runs the command after picocli has parsed the whole command line.
+   *
+   * @return the exit code
+   * @throws ControlException if the command fails; the root command prints it and uses its exit
+   *     code
+   */
+  protected abstract int run(CliContext context) throws ControlException, InterruptedException;
+
+  @Override
+  public final Integer call() throws ControlException, InterruptedException {
+    return run(((CliContext.Provider) spec.root().userObject()).context());
+  }
+
+  /** Returns an exception that reports wrong usage of this command. */
+  protected final ParameterException usageError(String message) {
+    return new ParameterException(spec.commandLine(), message);
+  }
+}

@@ -1,0 +1,225 @@
+package io.ssyncd.ctl.client;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.ProgressItem;
+import io.ssyncd.cli.response.SearchResponse;
+import io.ssyncd.ctl.terminal.ConfirmationPrompt;
+import io.ssyncd.ctl.terminal.Terminal;
+import io.ssyncd.ctl.terminal.TerminalProgressLine;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/**
+ * The global options and streams of one {@code ssyncdctl} invocation. Commands use it to send
+ * requests to the daemon and to print. Standard output carries only the result; errors, prompts and
+ * progress go to standard error.
+ */
+public final class CliContext {
+  /** The longest silence of the daemon, which itself waits for the cluster for at most 10 s. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  /** A write of one farm or table takes up to five minutes, and many writes may be queued. */
+  private static final Duration LONG_TIMEOUT = Duration.ofHours(1);
+
+  /** The root command, which owns the global options. */
+  public interface Provider {
+    /** Returns the context. It is valid only after the command line has been parsed. */
+    CliContext context();
+  }
+
+  /** The values of {@code --output}. */
+  public enum Format {
+    TEXT,
+    JSON;
+
+    /** Returns the spelling that users type and that shell completion offers. */
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  private final Path socket;
+  private final Format format;
+  private final PrintStream out;
+  private final PrintStream err;
+  private final Terminal terminal;
+
+  public CliContext(
+      Path socket, Format format, PrintStream out, PrintStream err, Terminal terminal) {
+    this.socket = socket;
+    this.format = format;
+    this.out = out;
+    this.err = err;
+    this.terminal = terminal;
+  }
+
+  public boolean isJson() {
+    return format == Format.JSON;
+  }
+
+  /** Returns whether a person reads the output, rather than a script that compares it. */
+  public boolean isInteractive() {
+    return terminal.out() && !isJson();
+  }
+
+  public PrintStream err() {
+    return err;
+  }
+
+  /** Returns a request without arguments. The caller adds those that the verb needs. */
+  public static ObjectNode newRequest(String verb) {
+    return JsonNodeFactory.instance.objectNode().put("verb", verb);
+  }
+
+  /** Sends a request and waits for its result. Streamed items are discarded. */
+  public DaemonResponse sendRequestWithFile(ObjectNode request) throws ControlException {
+    return sendRequestWithFile(request, item -> {});
+  }
+
+  /** Sends a request, and passes each streamed item to {@code items} on the calling thread. */
+  public DaemonResponse sendRequestWithFile(ObjectNode request, ControlClient.ItemListener items)
+      throws ControlException {
+    return ControlClient.sendRequest(socket, request, TIMEOUT, items);
+  }
+
+  /**
+   * Sends a request during which the daemon may be silent for a long time.
+   *
+   * @param activity the label of the progress line
+   */
+  public DaemonResponse sendLongRunning(ObjectNode request, String activity)
+      throws ControlException {
+    try (TerminalProgressLine unused = startProgress(activity)) {
+      return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, item -> {});
+    }
+  }
+
+  /** Sends a request, and shows the steps that the daemon streams on the progress line. */
+  public DaemonResponse sendWithProgress(ObjectNode request, String activity)
+      throws ControlException {
+    try (TerminalProgressLine progress = startProgress(activity)) {
+      return sendRequestWithFile(
+          request, item -> progress.setDetail(new ProgressItem(item).step()));
+    }
+  }
+
+  /** Sends a long-running request, followed by the content of the file {@code body}. */
+  public DaemonResponse upload(ObjectNode request, Path body, String activity)
+      throws ControlException {
+    try (TerminalProgressLine unused = startProgress(activity)) {
+      return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, body, item -> {});
+    }
+  }
+
+  /** Starts a progress line, which is visible only on a terminal. The caller must close it. */
+  public TerminalProgressLine startProgress(String activity) {
+    return new TerminalProgressLine(err, terminal, activity);
+  }
+
+  /**
+   * Prompts for confirmation. Without a terminal on standard input, it returns true at once.
+   *
+   * @param cancellation the message to print if the operator declines
+   */
+  public boolean confirm(String question, String cancellation) {
+    boolean confirmed = ConfirmationPrompt.confirm(question, err);
+    if (!confirmed) {
+      err.println(cancellation);
+    }
+    return confirmed;
+  }
+
+  /**
+   * Prints a result in the selected output format.
+   *
+   * @param renderer produces the text format
+   * @return the exit code of the response
+   */
+  public int print(DaemonResponse answer, Function<JsonNode, String> renderer) {
+    if (isJson()) {
+      printJson(answer.result());
+    } else {
+      printUtf8(renderer.apply(answer.result()));
+    }
+    return answer.exitCode();
+  }
+
+  public void printBytes(byte[] bytes) {
+    out.write(bytes, 0, bytes.length);
+  }
+
+  /** Prints each character as one byte, which is how session keys are represented. */
+  public void printLatin1(String text) {
+    printBytes(text.getBytes(StandardCharsets.ISO_8859_1));
+  }
+
+  public void printUtf8(String text) {
+    printBytes(text.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** Prints like the legacy tool, which adds a newline to every non-empty response. */
+  public void printLegacy(String text) {
+    if (!text.isEmpty()) {
+      printLatin1(text + "\n");
+    }
+  }
+
+  /** Prints the legacy tool's wording for scripts, or the plain wording for people. */
+  public void printLegacyOrPlain(String legacy, String terminalText) {
+    if (isInteractive()) {
+      printUtf8(terminalText + "\n");
+    } else {
+      printLegacy(legacy);
+    }
+  }
+
+  public void printJson(ObjectNode document) {
+    printUtf8(JsonText.serialize(document) + "\n");
+  }
+
+  /** Adds the format version to a document that the daemon sends without one, and prints it. */
+  public void printVersionedJson(ObjectNode document) {
+    printJson(document.put("version", 1));
+  }
+
+  public void flush() {
+    out.flush();
+  }
+
+  /** Prints a warning if the daemon excluded secret session keys from a search. */
+  public void warnIfSecretsSkipped(JsonNode result) {
+    if (new SearchResponse(result).secretsSkipped()) {
+      err.println(
+          "ssyncdctl: Secret session keys were not searched. Only root and the group in"
+              + " control.secrets may search them.\n"
+              + "Any user can search by the hidden-... name that ssyncdctl show prints in place of"
+              + " such a key.");
+    }
+  }
+
+  /** Prints a failure on standard error and, in the JSON format, on standard output too. */
+  public void printError(ControlException failure) {
+    if (isJson()) {
+      printJson(
+          JsonNodeFactory.instance
+              .objectNode()
+              .put("version", 1)
+              .put("error", failure.code())
+              .put("text", failure.getMessage()));
+    }
+    // The message may quote untrusted text from peers, a legacy master or pound.cfg.
+    String text = String.valueOf(failure.getMessage());
+    err.println(
+        "ssyncdctl: "
+            + text.lines().map(TerminalEscaper::escape).collect(Collectors.joining("\n")));
+  }
+}

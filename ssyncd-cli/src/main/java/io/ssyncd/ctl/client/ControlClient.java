@@ -1,0 +1,200 @@
+package io.ssyncd.ctl.client;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ReplyLine;
+import io.ssyncd.daemon.control.api.ControlAccessRole;
+import io.ssyncd.daemon.control.api.ExitCode;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.AsynchronousCloseException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Sends one request to the daemon's control socket and reads the response. */
+public final class ControlClient {
+  private static final int BODY_CHUNK_BYTES = 64 * 1024;
+
+  private ControlClient() {}
+
+  /** Receives the items of a streamed response as they arrive. */
+  public interface ItemListener {
+    void onItem(ObjectNode item);
+
+    /**
+     * Called after the request has been sent.
+     *
+     * @param stopper lets any thread stop the stream of items early
+     */
+    default void onRequestSent(StreamStopper stopper) {}
+  }
+
+  /** Stops the stream of response items early. */
+  public interface StreamStopper {
+    /**
+     * Requests the daemon to send no more items. The final result still arrives.
+     *
+     * @throws IOException if the connection to the daemon is closed
+     */
+    void stop() throws IOException;
+  }
+
+  /**
+   * Sends a request and returns the response. If the daemon is still starting, waits until it
+   * listens.
+   *
+   * @param idleTimeout how long the daemon may stay silent, for example while suspended, before the
+   *     request fails
+   */
+  static DaemonResponse sendRequest(
+      Path socket, ObjectNode request, Duration idleTimeout, ItemListener items)
+      throws ControlException {
+    return sendRequest(socket, request, idleTimeout, null, items);
+  }
+
+  /**
+   * Sends a request with an optional body, and returns the response.
+   *
+   * @param body a file to send after the request; null for none
+   */
+  static DaemonResponse sendRequest(
+      Path socket,
+      ObjectNode request,
+      Duration idleTimeout,
+      @Nullable Path body,
+      ItemListener items)
+      throws ControlException {
+    DaemonStartupWait starting = new DaemonStartupWait(DaemonStartupWait.MAX_STARTUP_TIME);
+    while (true) {
+      try {
+        return sendRequestOnce(socket, request, idleTimeout, body, items);
+      } catch (ControlException e) {
+        if (!e.code().equals(ControlException.NOT_RUNNING) || !starting.pauseIfDaemonIsStarting()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private static DaemonResponse sendRequestOnce(
+      Path socket,
+      ObjectNode request,
+      Duration idleTimeout,
+      @Nullable Path body,
+      ItemListener items)
+      throws ControlException {
+    try (SocketChannel channel = open();
+        IdleTimeout idleTimer = new IdleTimeout(channel, idleTimeout)) {
+      try {
+        connect(channel, socket);
+        ByteBuffer line =
+            ByteBuffer.wrap((JsonText.serialize(request) + "\n").getBytes(StandardCharsets.UTF_8));
+        while (line.hasRemaining()) {
+          channel.write(line);
+        }
+        if (body != null) {
+          sendBody(body, channel, idleTimer);
+        }
+        items.onRequestSent(() -> channel.write(ByteBuffer.wrap(new byte[] {'\n'})));
+        return readResponse(
+            new BufferedReader(Channels.newReader(channel, StandardCharsets.UTF_8)),
+            idleTimer,
+            items);
+      } catch (IOException e) {
+        if (idleTimer.hasExpired()) {
+          throw new ControlException(
+              ExitCode.TRY_AGAIN,
+              "no-answer",
+              "ssyncd is running, but did not respond on "
+                  + socket
+                  + " within "
+                  + idleTimeout.toSeconds()
+                  + " s.");
+        }
+        throw new ControlException(
+            ExitCode.ABSENT,
+            "broken-off",
+            "The connection to ssyncd on " + socket + " failed: " + IoErrorText.of(e) + ".");
+      }
+    } catch (IOException e) {
+      throw new ControlException(
+          ExitCode.INTERNAL,
+          "no-socket",
+          "Cannot create a Unix socket: " + IoErrorText.of(e) + ".");
+    }
+  }
+
+  private static void sendBody(Path body, SocketChannel to, IdleTimeout idleTimer)
+      throws IOException {
+    ByteBuffer chunk = ByteBuffer.allocate(BODY_CHUNK_BYTES);
+    try (FileChannel from = FileChannel.open(body, StandardOpenOption.READ)) {
+      while (from.read(chunk.clear()) >= 0) {
+        chunk.flip();
+        while (chunk.hasRemaining()) {
+          to.write(chunk);
+          idleTimer.reset();
+        }
+      }
+    }
+    to.shutdownOutput();
+  }
+
+  private static SocketChannel open() throws IOException {
+    return SocketChannel.open(StandardProtocolFamily.UNIX);
+  }
+
+  private static DaemonResponse readResponse(
+      BufferedReader lines, IdleTimeout idleTimer, ItemListener items)
+      throws IOException, ControlException {
+    for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+      idleTimer.reset();
+      ReplyLine reply = new ReplyLine(JsonText.parse(line));
+      ObjectNode item = reply.item();
+      if (item != null) {
+        items.onItem(item);
+      } else if (reply.hasError()) {
+        throw new ControlException(
+            reply.exitOr(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
+      } else {
+
+        return new DaemonResponse(reply.exitOr(ExitCode.INTERNAL), reply.result());
+      }
+    }
+    throw new IOException("the daemon closed the connection before its response was complete");
+  }
+
+  private static void connect(SocketChannel channel, Path socket)
+      throws ControlException, IOException {
+    try {
+      channel.connect(UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedSocket(socket)));
+    } catch (AsynchronousCloseException e) {
+      throw e;
+    } catch (IOException | IllegalArgumentException e) {
+      String reason = String.valueOf(e.getMessage());
+      if (reason.toLowerCase(Locale.ROOT).contains("permission denied")) {
+        throw new ControlException(
+            ExitCode.NO_PERMISSION,
+            "no-permission",
+            "Permission denied for "
+                + socket
+                + ". Run as root, or join the Unix group named by the setting control.group,"
+                + " control.viewers or control.secrets.");
+      }
+      String why = Files.exists(socket) ? "accepts no connections" : "does not exist";
+      throw new ControlException(
+          ExitCode.ABSENT,
+          ControlException.NOT_RUNNING,
+          "ssyncd is not running here: the control socket " + socket + " " + why + ".");
+    }
+  }
+}

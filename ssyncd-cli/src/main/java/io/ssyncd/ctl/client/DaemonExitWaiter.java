@@ -1,0 +1,49 @@
+package io.ssyncd.ctl.client;
+
+import io.ssyncd.cli.response.HandoverResponse;
+import io.ssyncd.ctl.terminal.TerminalProgressLine;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/** Waits for the daemon's process to exit after a shutdown request. */
+public final class DaemonExitWaiter {
+  private static final Duration TIMEOUT = Duration.ofSeconds(15);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
+  private DaemonExitWaiter() {}
+
+  /**
+   * Waits up to 15 s for the daemon to exit, because scripts often start a new daemon immediately.
+   *
+   * @param response the daemon's response, which may contain its process ID and an additional delay
+   */
+  public static void awaitExit(CliContext context, HandoverResponse response) {
+    long pid = response.pid();
+    long until = System.nanoTime() + TIMEOUT.plusSeconds(response.delaySeconds()).toNanos();
+    try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {
+      while (pid > 0 && isRunning(pid) && System.nanoTime() - until < 0) {
+        Thread.sleep(POLL_INTERVAL.toMillis());
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * Returns whether a process is alive. A zombie counts as exited, because it has released all of
+   * its resources.
+   */
+  private static boolean isRunning(long pid) {
+    try {
+      String stat =
+          Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
+      char state = stat.charAt(stat.lastIndexOf(')') + 2);
+      return state != 'Z' && state != 'X';
+    } catch (IOException gone) {
+      return false;
+    }
+  }
+}

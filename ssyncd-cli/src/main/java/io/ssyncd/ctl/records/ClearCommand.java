@@ -1,0 +1,91 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.ClearResponse;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.args.RecordKindLabels;
+import io.ssyncd.ctl.args.ScopeArgument;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code ssyncdctl clear}, which deletes replicated records. */
+@Command(
+    name = "clear",
+    description = {
+      "Deletes the replicated records of one kind, farm, table or map.",
+      "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP].",
+      "The kernel tables and maps are emptied on every running member. Pound keeps its own"
+          + " sessions. On a terminal, the command asks for confirmation first."
+    },
+    footer = {
+      "",
+      "To delete the records of a single client, use ssyncdctl purge.",
+      "",
+      "Examples:",
+      "  ssyncdctl clear http shop      delete the sessions of farm shop",
+      "  ssyncdctl clear recent --yes   delete all xt_recent entries without a prompt",
+      "",
+      "Exit codes: 0 success; 65 no such farm, table or map; 75 no quorum."
+    })
+public final class ClearCommand extends BaseCommand {
+
+  @Parameters(
+      index = "0",
+      paramLabel = "http|recent|nft",
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
+      description =
+          "What to delete: Pound sessions (http), xt_recent entries (recent) or nftables map"
+              + " elements (nft).")
+  private String kind = RecordKindArgument.HTTP;
+
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  private List<String> scope = List.of();
+
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
+  private boolean yes;
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    Optional<String> name = ScopeArgument.parse(scope, kind);
+    RecordKindLabels nouns = RecordKindLabels.of(kind);
+    String where = name.map(one -> nouns.scope() + " " + one).orElse(nouns.allScopesLabel());
+    String what = "the " + nouns.records() + " of " + where;
+    if (!yes
+        && !context.confirm(
+            "Delete " + what + " on all members?", "Cancelled. No records were deleted.")) {
+      return 0;
+    }
+    ObjectNode request = CliContext.newRequest("clear").put("kind", kind);
+    name.ifPresent(n -> request.put("scope", n));
+    DaemonResponse response = context.sendRequestWithFile(request);
+    if (context.isJson()) {
+      context.printVersionedJson(response.result());
+    } else {
+      context.err().println("Cleared " + what + ".");
+      for (Map.Entry<String, Long> table :
+          new ClearResponse(response.result()).emptied().entrySet()) {
+        context
+            .err()
+            .println(
+                nouns.scope()
+                    + " "
+                    + TerminalEscaper.escape(table.getKey())
+                    + ": "
+                    + table.getValue()
+                    + " "
+                    + nouns.cleared());
+      }
+    }
+    return response.exitCode();
+  }
+}

@@ -1,0 +1,61 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.args.ScopeArgument;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code ssyncdctl count}, which counts replicated records. */
+@Command(
+    name = "count",
+    description = {
+      "Counts the replicated records by service, table or map.",
+      "Forms: count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP]."
+    },
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl count http        count sessions by farm and service",
+      "  ssyncdctl count http shop   count the sessions of farm shop",
+      "  ssyncdctl count recent      count entries by xt_recent table",
+      "  ssyncdctl count nft         count elements by nftables map",
+      "",
+      "Exit codes: 0 success, even if there are no records."
+    })
+public final class CountCommand extends BaseCommand {
+
+  @Parameters(
+      index = "0",
+      paramLabel = "http|recent|nft",
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
+      description =
+          "What to count: Pound sessions (http), xt_recent entries (recent) or nftables map"
+              + " elements (nft).")
+  private String kind = RecordKindArgument.HTTP;
+
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  private List<String> scope = List.of();
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("count").put("kind", kind);
+    Optional<String> name = ScopeArgument.parse(scope, kind);
+    name.ifPresent(one -> request.put("scope", one));
+    ItemPrinter plain =
+        context.isJson()
+            ? new ItemPrinter.Json(context)
+            : LegacyItemPrinter.forCountCommand(context);
+    ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kind, name, plain);
+    DaemonResponse response = context.sendRequestWithFile(request, printer::printItem);
+    printer.finish();
+    return response.exitCode();
+  }
+}

@@ -1,0 +1,102 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.SearchResponse;
+import io.ssyncd.cli.response.SearchResponse.LogPosition;
+import io.ssyncd.cli.response.SearchResponse.LogRange;
+import io.ssyncd.cli.response.SearchResponse.Match;
+import io.ssyncd.ctl.args.RecordFilterOptions;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import io.ssyncd.ctl.view.RecordText;
+import io.ssyncd.daemon.control.api.ExitCode;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code ssyncdctl find}, which shows the backend to which a client is assigned. */
+@Command(
+    name = "find",
+    description = {
+      "Shows which backend a client is assigned to, and since when.",
+      "The output names the farm, table or map, and the log entry that created the record."
+    },
+    footer = {
+      "",
+      "KEY is a session key, or the hidden-... alias from ssyncdctl show.",
+      "Write non-printable bytes as \\xNN. Secret keys are never printed. Only root and",
+      "the group in control.secrets can search by a secret session key.",
+      "",
+      "Examples:",
+      "  ssyncdctl find 10.0.0.7             find a client by its address",
+      "  ssyncdctl find --kind http abc123   find a session by its key",
+      "",
+      "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read; 77 not found,",
+      "but secret session keys were not searched because you lack permission."
+    })
+public final class FindCommand extends BaseCommand {
+  @Mixin private RecordFilterOptions filterOptions = new RecordFilterOptions();
+
+  @Parameters(
+      index = "0",
+      paramLabel = "KEY|ADDRESS",
+      description = "The session key or client address to search for.")
+  private String searchTerm = "";
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("find").put("who", searchTerm);
+    filterOptions.addToRequest(request);
+    DaemonResponse response = context.sendLongRunning(request, "reading the Raft log");
+    context.warnIfSecretsSkipped(response.result());
+    if (context.isJson()) {
+      context.printJson(response.result());
+    } else if (response.exitCode() == ExitCode.NOT_FOUND) {
+      context.err().println("ssyncdctl: No record matches that key or address.");
+    } else if (response.exitCode() == ExitCode.OK) {
+      context.printUtf8(formatMatches(new SearchResponse(response.result())));
+    }
+    return response.exitCode();
+  }
+
+  public static String formatMatches(SearchResponse document) {
+    StringBuilder out = new StringBuilder();
+    for (Match match : document.matches()) {
+      out.append(out.length() == 0 ? "" : "\n");
+      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match)));
+      out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match)));
+      out.append(WordWrapper.wrap("  ", "    ", formatAssignmentHistory(match, document.log())));
+    }
+    if (document.more()) {
+      out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
+    }
+    return out.toString();
+  }
+
+  private static String formatAssignmentHistory(Match match, LogRange log) {
+    LogPosition since = match.since();
+    if (!since.hasIndex()) {
+      return "assigned before log index " + log.from() + " (the oldest entry in the Raft log)";
+    }
+    String description =
+        "assigned at log index " + since.index() + ", " + TimeText.formatTimestamp(since.at());
+    if (!since.certain()) {
+      description +=
+          "; first assigned possibly before index "
+              + log.from()
+              + " (the oldest entry in the Raft log)";
+    }
+    LogPosition latest = match.latest();
+    return latest.hasIndex() && latest.index() == since.index()
+        ? description
+        : description
+            + "; last updated at index "
+            + latest.index()
+            + ", "
+            + TimeText.formatTimestamp(latest.at());
+  }
+}

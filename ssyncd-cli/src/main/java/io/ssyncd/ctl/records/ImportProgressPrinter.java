@@ -1,0 +1,186 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.CountItem;
+import io.ssyncd.cli.response.ImportResponse;
+import io.ssyncd.cli.response.ImportResponse.KindCounts;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlClient;
+import io.ssyncd.ctl.client.IoErrorText;
+import io.ssyncd.ctl.terminal.Terminal;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Prints the progress of {@code ssyncdctl import} on one updating terminal line, followed by a
+ * final report. On Ctrl-C, this class asks the daemon to stop the import and prints the daemon's
+ * partial report.
+ */
+public final class ImportProgressPrinter implements ControlClient.ItemListener, AutoCloseable {
+  /**
+   * How long the shutdown hook waits for the final report before printing the last progress report
+   * instead.
+   */
+  private static final Duration FINAL_REPORT_TIMEOUT = Duration.ofSeconds(10);
+
+  private static final String ERASE_LINE = "\r\u001b[K";
+
+  private final CliContext context;
+  private final boolean terminal =
+      Terminal.current().err() && Terminal.current().supportsCursorMovement();
+  private final Thread shutdownHook =
+      Threads.newThread("import-stopped", this::stopImportOnShutdown);
+  private final CountDownLatch closedLatch = new CountDownLatch(1);
+
+  /** Asks the daemon to stop the import. Null until the import request has been sent. */
+  private volatile ControlClient.@Nullable StreamStopper stopSignal;
+
+  private volatile @Nullable ObjectNode lastReport;
+  private volatile boolean done;
+
+  ImportProgressPrinter(CliContext context) {
+    this.context = context;
+    Runtime.getRuntime().addShutdownHook(shutdownHook);
+  }
+
+  @Override
+  public void onRequestSent(ControlClient.StreamStopper how) {
+    stopSignal = how;
+  }
+
+  @Override
+  public void onItem(ObjectNode report) {
+    lastReport = report;
+    if (terminal) {
+      context.err().print(ERASE_LINE + formatProgressLine(new ImportResponse(report)));
+      context.err().flush();
+    }
+  }
+
+  void printFinalReport(ObjectNode report) {
+    done = true;
+    print(report);
+  }
+
+  /**
+   * Called by the shutdown hook to stop the import and wait for its report. Returns at once if the
+   * import request was never sent.
+   */
+  void stopImportOnShutdown() {
+    ControlClient.StreamStopper asked = stopSignal;
+    if (asked == null) {
+      return;
+    }
+    try {
+      asked.stop();
+      boolean unused = closedLatch.await(FINAL_REPORT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (IOException gone) {
+      context
+          .err()
+          .println(
+              "ssyncdctl: Lost the connection to the daemon ("
+                  + IoErrorText.of(gone)
+                  + "). Showing its last progress report.");
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    ObjectNode report = lastReport;
+    if (!done && report != null) {
+      print(report);
+    }
+  }
+
+  private void print(ObjectNode report) {
+    if (terminal) {
+      context.err().print(ERASE_LINE);
+      context.err().flush();
+    }
+    if (context.isJson()) {
+      context.printJson(report);
+    } else {
+      formatReport(new ImportResponse(report)).forEach(line -> context.printUtf8(line + "\n"));
+    }
+    context.flush();
+  }
+
+  private static String formatProgressLine(ImportResponse report) {
+    return "%s: %d sessions, %d recent entries, %s, %d s"
+        .formatted(
+            report.connected() ? "connected" : "not connected",
+            count(report, "http"),
+            count(report, "recent"),
+            report.complete() ? "up to date" : "receiving existing records",
+            report.seconds());
+  }
+
+  private static long count(ImportResponse report, String kind) {
+    long count = 0;
+    for (CountItem scope : report.scopes()) {
+      count += scope.kind().equals(kind) ? scope.count() : 0;
+    }
+    return count;
+  }
+
+  /** Returns the import report as human-readable lines. */
+  static List<String> formatReport(ImportResponse report) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "legacy master %s: %s, %d s, %s"
+            .formatted(
+                TerminalEscaper.escape(report.master()),
+                formatConnectionCount(report.connections()),
+                report.seconds(),
+                report.complete() ? "all records received" : "transfer INCOMPLETE"));
+    for (String kind : List.of("http", "recent")) {
+      KindCounts counts = report.countsFor(kind);
+      lines.add(
+          "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
+              .formatted(
+                  kind,
+                  counts.frames(),
+                  counts.added(),
+                  counts.updated(),
+                  counts.unchanged(),
+                  counts.thinned(),
+                  counts.older(),
+                  counts.expired()));
+      lines.add(
+          "  deletions: %d applied, %d pending, %d not applied"
+              .formatted(counts.removed(), counts.held(), counts.kept()));
+      for (Map.Entry<String, Long> reason : counts.refused().entrySet()) {
+        lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
+      }
+    }
+    lines.add("ignored requests to clear all records: " + report.clearsIgnored());
+    for (CountItem scope : report.scopes()) {
+      lines.add(
+          "%s %s: %d"
+              .formatted(scope.kind(), TerminalEscaper.escape(scope.scope()), scope.count()));
+    }
+    report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
+    return lines;
+  }
+
+  private static String formatConnectionCount(long connections) {
+    return connections == 1 ? "connected once" : "connected " + connections + " times";
+  }
+
+  @Override
+  public void close() {
+    closedLatch.countDown();
+    try {
+      Runtime.getRuntime().removeShutdownHook(shutdownHook);
+    } catch (IllegalStateException ending) {
+      // The JVM is already shutting down. The shutdown hook prints the last report if no final
+      // report was printed.
+    }
+  }
+}

@@ -1,0 +1,170 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.PurgeResponse;
+import io.ssyncd.cli.response.PurgeResponse.Erasure;
+import io.ssyncd.cli.response.ScopeCount;
+import io.ssyncd.ctl.args.DurationArgument;
+import io.ssyncd.ctl.args.RecordFilterOptions;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.terminal.Terminal;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/**
+ * Implements {@code ssyncdctl purge}, which erases selected records from the memory and disks of
+ * all members.
+ */
+@Command(
+    name = "purge",
+    sortOptions = false,
+    description = {
+      "Erases selected records from the memory and disks of all members.",
+      "The records are also removed from kernel tables and maps. Every member then compacts its"
+          + " Raft log and snapshots until no file contains them, which takes a few seconds.",
+      "Pound cannot delete a session. A purged session stays in Pound until it expires, and is"
+          + " replicated again if its client sends another request. Backups made with ssyncdctl"
+          + " snapshot save keep the purged records."
+    },
+    footer = {
+      "",
+      "Other users of this host can see your command line. For a secret session key,",
+      "pass the hidden-... name that show prints. These names change when the daemon",
+      "restarts.",
+      "",
+      "Examples:",
+      "  ssyncdctl purge --address 192.0.2.7 --dry-run   count a client's records",
+      "  ssyncdctl purge --address 192.0.2.7             erase a client's records",
+      "  ssyncdctl purge --key 1a2b3c4d                  erase one session",
+      "  ssyncdctl purge --older-than 30d --scope shop   erase old records of a farm",
+      "",
+      "Exit codes: 0 no member's files contain the records; 1 no session has that",
+      "hidden-... name; 65 ssyncd cannot delete the records from a local table; 75",
+      "there is no quorum, or some members have not finished, so purge again when all",
+      "members are up; 77 nothing matched, but only root and the group in",
+      "control.secrets may search secret keys."
+    })
+public final class PurgeCommand extends BaseCommand {
+
+  @Option(
+      names = "--key",
+      paramLabel = "KEY",
+      description =
+          "Erase HTTP sessions with this key, or with the hidden-... name that ssyncdctl show"
+              + " prints in place of a secret key. Write non-printable bytes as \\xNN.")
+  private @Nullable String key;
+
+  @Option(
+      names = "--address",
+      paramLabel = "ADDRESS",
+      description =
+          "Erase the records of this client address, including HTTP sessions keyed by the address.")
+  private @Nullable String address;
+
+  @Option(
+      names = "--older-than",
+      paramLabel = "AGE",
+      converter = DurationArgument.Age.class,
+      description =
+          "Erase records that have been unused for this long, such as 90s, 15m, 12h or 30d.")
+  private @Nullable Duration olderThan;
+
+  @Mixin private RecordFilterOptions recordFilter = new RecordFilterOptions();
+
+  @Option(names = "--dry-run", description = "Count the matching records, and change nothing.")
+  private boolean dryRun;
+
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
+  private boolean yes;
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = buildRequest();
+    if (!dryRun && !yes && Terminal.current().in()) {
+      DaemonResponse found =
+          context.sendLongRunning(request.deepCopy().put("dryRun", true), "searching");
+      context.warnIfSecretsSkipped(found.result());
+      String question =
+          "Purge " + formatRecordCounts(new PurgeResponse(found.result())) + " from all members?";
+      if (!context.confirm(question, "Cancelled. No records were purged.")) {
+        return 0;
+      }
+    }
+    DaemonResponse answer = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
+    context.warnIfSecretsSkipped(answer.result());
+    return context.print(answer, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
+  }
+
+  private ObjectNode buildRequest() {
+    if (key == null && address == null && olderThan == null) {
+      throw usageError(
+          "--key, --address or --older-than is required; to delete all records, use ssyncdctl"
+              + " clear");
+    }
+    ObjectNode request = CliContext.newRequest("purge");
+    if (key != null) {
+      request.put("key", key);
+    }
+    if (address != null) {
+      request.put("address", address);
+    }
+    if (olderThan != null) {
+      request.put("olderThanSeconds", olderThan.toSeconds());
+    }
+    recordFilter.addToRequest(request);
+    return request;
+  }
+
+  static String formatResult(PurgeResponse result) {
+    boolean dry = result.result().equals("dry-run");
+    StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
+    out.append(formatRecordCounts(result)).append('\n');
+    Erasure members = result.members();
+    appendNameList(out, members.done(), "Erased from disk on: ");
+    appendNameList(
+        out,
+        members.pending(),
+        "NOT YET erased from disk on these members (rerun purge to check again): ");
+    appendNameList(
+        out,
+        members.unreachable(),
+        "NOT ERASED on these unreachable members (purge again when they return): ");
+    appendNameList(
+        out,
+        result.stays(),
+        "NOT REMOVED from these local tables, so the records will be replicated again: ");
+    return out.toString();
+  }
+
+  /** Returns the total number of records, followed by the count for each farm, table or map. */
+  private static String formatRecordCounts(PurgeResponse result) {
+    long sum = 0;
+    StringBuilder recordFilter = new StringBuilder();
+    for (ScopeCount scope : result.scopes()) {
+      sum += scope.records();
+      recordFilter.append(recordFilter.isEmpty() ? ": " : ", ");
+      recordFilter.append(scope.kind()).append(' ');
+      recordFilter.append(TerminalEscaper.escape(scope.scope()));
+      recordFilter.append(' ').append(scope.records());
+    }
+    return sum + (sum == 1 ? " record" : " records") + recordFilter;
+  }
+
+  private static void appendNameList(StringBuilder out, List<String> names, String what) {
+    if (!names.isEmpty()) {
+      StringBuilder list = new StringBuilder();
+      for (String name : names) {
+        list.append(list.isEmpty() ? "" : ", ").append(TerminalEscaper.escape(name));
+      }
+      out.append(what).append(list).append('\n');
+    }
+  }
+}

@@ -1,0 +1,93 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ModeResponse;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.args.ScopeArgument;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code ssyncdctl show}, which lists replicated records or prints this member's role.
+ */
+@Command(
+    name = "show",
+    description = {
+      "Lists the replicated records, or this member's role.",
+      "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show mode."
+    },
+    footer = {
+      "",
+      "Pound's BASIC session keys contain passwords, so they are hidden. Keys of",
+      "services that are missing from this host's pound.cfg are hidden too. Control",
+      "characters are printed as \\xNN, and -o json gives the exact bytes.",
+      "",
+      "Listeners and services are numbered from 0, as in this host's Pound. Services",
+      "that this Pound lacks are listed last. -o json adds ports and service names.",
+      "",
+      "Examples:",
+      "  ssyncdctl show http shop               list the sessions of farm shop",
+      "  ssyncdctl show recent                  list all xt_recent entries",
+      "  ssyncdctl show nft inet shop clients   list the elements of one map",
+      "  ssyncdctl show http --reveal           include secret session keys",
+      "  ssyncdctl show mode                    print master or backup",
+      "",
+      "Exit codes: 0 success, even if there are no records; 77 no permission to use",
+      "--reveal."
+    })
+public final class ShowCommand extends BaseCommand {
+
+  @Parameters(
+      index = "0",
+      paramLabel = "http|recent|nft|mode",
+      converter = RecordKindArgument.OrMode.class,
+      completionCandidates = RecordKindArgument.OrMode.class,
+      description =
+          "The record kind to list. With the argument mode, the command prints this member's role"
+              + " instead: master or backup.")
+  private String kindOrMode = RecordKindArgument.OrMode.MODE;
+
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  private List<String> scope = List.of();
+
+  @Option(
+      names = "--reveal",
+      description =
+          "Also print secret session keys. Only root, the daemon's user and the group in"
+              + " control.secrets may do this. The daemon logs each use.")
+  private boolean reveal;
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    Optional<String> name = ScopeArgument.parse(scope, kindOrMode);
+    if (kindOrMode.equals(RecordKindArgument.OrMode.MODE)) {
+      DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("mode"));
+      if (context.isJson()) {
+        context.printVersionedJson(answer.result());
+      } else {
+        context.printLegacy(new ModeResponse(answer.result()).mode());
+      }
+      return answer.exitCode();
+    }
+    ObjectNode request = CliContext.newRequest("show").put("kind", kindOrMode);
+    if (reveal) {
+      request.put("reveal", true);
+    }
+    name.ifPresent(one -> request.put("scope", one));
+    ItemPrinter plain =
+        context.isJson()
+            ? new ItemPrinter.Json(context)
+            : LegacyItemPrinter.forShowCommand(context);
+    ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kindOrMode, name, plain);
+    DaemonResponse answer = context.sendRequestWithFile(request, printer::printItem);
+    printer.finish();
+    return answer.exitCode();
+  }
+}

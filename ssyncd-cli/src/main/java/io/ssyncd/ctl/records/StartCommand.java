@@ -1,0 +1,74 @@
+package io.ssyncd.ctl.records;
+
+import io.ssyncd.cli.response.StartStopResponse;
+import io.ssyncd.ctl.args.FeedArguments;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/**
+ * Implements {@code ssyncdctl start}, which starts replicating a farm, the xt_recent tables or the
+ * nftables maps.
+ */
+@Command(
+    name = "start",
+    description = {
+      "Starts replicating a farm, the xt_recent tables or the nftables maps.",
+      "Forms: start http FARM, start recent, start nft.",
+      "Replication starts for the whole cluster, and stays on after restarts and failovers."
+    },
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl start http shop   replicate the sessions of farm shop",
+      "  ssyncdctl start recent      replicate the xt_recent tables",
+      "  ssyncdctl start nft         replicate the nftables maps",
+      "",
+      "Exit codes: 0 success; 65 no such farm; 75 no quorum."
+    })
+public final class StartCommand extends BaseCommand {
+  @Mixin private FeedArguments feed = new FeedArguments();
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    DaemonResponse answer = sendStartRequest(context);
+    boolean first = new StartStopResponse(answer.result()).first();
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
+    } else {
+      boolean already = !first && !feed.isHttp();
+      context.printLegacyOrPlain(
+          legacyOutput(first),
+          (already ? "Already replicating " : "Started replicating ") + feed + ".");
+    }
+    return answer.exitCode();
+  }
+
+  private String legacyOutput(boolean first) {
+    if (feed.isHttp()) {
+      return (first ? "starting http sync service\n" : "") + "http farm added";
+    }
+    return first ? "" : feed.kind() + " sync service is already running";
+  }
+
+  /**
+   * Sends the request. If the daemon refuses a farm, also prints the legacy C++ tool's error line
+   * for scripts.
+   */
+  private DaemonResponse sendStartRequest(CliContext context) throws ControlException {
+    try {
+      return context.sendRequestWithFile(feed.buildRequest("start"));
+    } catch (ControlException e) {
+      if (feed.isHttp()
+          && !context.isJson()
+          && !context.isInteractive()
+          && e.code().equals(ControlException.REFUSED)) {
+        context.printLegacy("error adding http farm listener");
+      }
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,50 @@
+package io.ssyncd.ctl.records;
+
+import io.ssyncd.cli.response.StartStopResponse;
+import io.ssyncd.ctl.args.FeedArguments;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/**
+ * Implements {@code ssyncdctl stop}, which stops replicating a farm, the xt_recent tables or the
+ * nftables maps.
+ */
+@Command(
+    name = "stop",
+    description = {
+      "Stops replicating a farm, the xt_recent tables or the nftables maps.",
+      "Forms: stop http FARM, stop recent, stop nft.",
+      "The cluster keeps the records that it has already replicated."
+    },
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl stop http shop   run before you shut down farm shop",
+      "",
+      "Exit codes: 0 success; 75 no quorum."
+    })
+public final class StopCommand extends BaseCommand {
+  @Mixin private FeedArguments feed = new FeedArguments();
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    DaemonResponse answer = context.sendRequestWithFile(feed.buildRequest("stop"));
+    boolean none = new StartStopResponse(answer.result()).first();
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
+    } else if (none) {
+      context.printLegacyOrPlain(
+          feed.kind() + " sync service not running\n",
+          "Replication of " + feed + " was already stopped.");
+    } else {
+      context.printLegacyOrPlain(
+          feed.isHttp() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
+          "Stopped replicating " + feed + ".");
+    }
+    return answer.exitCode();
+  }
+}

@@ -1,0 +1,170 @@
+package io.ssyncd.ctl.records;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.WriteResponse;
+import io.ssyncd.cli.response.WriteResponse.ScopeReport;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+
+/**
+ * Prints the result of {@code ssyncdctl write}. The report goes to standard error. Standard output
+ * gets only the legacy C++ tool's result lines, including their misspellings, because scripts
+ * compare them. Those lines are omitted on a terminal and for a dry run.
+ */
+final class WriteReportPrinter {
+  /** An age above this threshold means that the timestamp was never recorded. */
+  private static final Duration UNKNOWN_AGE_THRESHOLD = Duration.ofDays(3650);
+
+  private WriteReportPrinter() {}
+
+  static void print(DaemonResponse answer, ArrayNode kinds, CliContext context) {
+    WriteResponse report = new WriteResponse(answer.result());
+    if (!report.dryRun() && !context.isInteractive()) {
+      legacyResultLines(report, kinds, answer.exitCode()).forEach(context::printLegacy);
+    }
+    formatReport(report).forEach(context.err()::println);
+  }
+
+  /** Returns the legacy C++ tool's success or failure line for each record kind. */
+  static List<String> legacyResultLines(WriteResponse report, ArrayNode kinds, int exit) {
+    return writtenKinds(report, kinds).stream()
+        .map(kind -> legacyResultLine(kind, exit == ExitCode.OK || isComplete(report, kind)))
+        .toList();
+  }
+
+  /**
+   * Returns the requested record kinds, plus any other kinds that the daemon included for {@code
+   * write all}.
+   */
+  private static Set<String> writtenKinds(WriteResponse report, ArrayNode kinds) {
+    Set<String> written = new LinkedHashSet<>();
+    kinds.forEach(kind -> written.add(kind.asText()));
+    report.scopes().forEach(scope -> written.add(scope.kind()));
+    written.addAll(report.errorsByKind().keySet());
+    return written;
+  }
+
+  private static String legacyResultLine(String kind, boolean good) {
+    return switch (kind) {
+      case RecordKindArgument.HTTP ->
+          good ? "http session data written correclty" : "error writing http session data";
+      case RecordKindArgument.RECENT ->
+          "writing data" + (good ? "recent data written correclty" : "error writing recent data");
+      default -> good ? kind + " data written" : "error writing " + kind + " data";
+    };
+  }
+
+  private static boolean isComplete(WriteResponse report, String kind) {
+    if (!report.result().equals("partial")) {
+      return false;
+    }
+    if (hasError(report, kind)) {
+      return false;
+    }
+    for (ScopeReport scope : report.scopes()) {
+      if (scope.kind().equals(kind)
+          && (scope.refused().orElse(0) > 0 || scope.mismatched().orElse(0) > 0)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Returns whether an error affects the record kind. An error that names no kind affects all
+   * kinds; a 1.0.0 daemon never names the kind.
+   */
+  private static boolean hasError(WriteResponse report, String kind) {
+    long attributed = 0;
+    for (long count : report.errorsByKind().values()) {
+      attributed += count;
+    }
+    return report.errorsByKind().containsKey(kind) || attributed < report.errors().size();
+  }
+
+  /** Formats an age for people, such as "3 min 5 s ago". */
+  private static String formatAge(long ms) {
+    Duration age = Duration.ofMillis(ms);
+    if (age.compareTo(UNKNOWN_AGE_THRESHOLD) > 0) {
+      return "at an unknown time";
+    }
+    if (age.toSeconds() < 1) {
+      return ms + " ms ago";
+    }
+    if (age.toMinutes() < 1) {
+      return age.toSeconds() + " s ago";
+    }
+    return age.toHours() < 1
+        ? "%d min %d s ago".formatted(age.toMinutes(), age.toSecondsPart())
+        : "%d h %d min ago".formatted(age.toHours(), age.toMinutesPart());
+  }
+
+  static List<String> formatReport(WriteResponse report) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        String.format(
+            "%s%s: log index %d, took %d ms%s",
+            report.result(),
+            report.dryRun() ? " (dry run: nothing was changed)" : "",
+            report.index(),
+            report.durationMs(),
+            report.lastKnown()
+                ? "; the records come from the local replica, which was last known to be up to date"
+                    + " "
+                    + formatAge(report.stateAgeMs())
+                : ""));
+    for (ScopeReport scope : report.scopes()) {
+      lines.add(
+          scope.kind()
+              + " "
+              + TerminalEscaper.escape(scope.scope())
+              + ": "
+              + formatCounts(scope, report.dryRun()));
+      for (Map.Entry<String, Long> reason : scope.reasons().entrySet()) {
+        boolean expired = reason.getKey().equals("expired");
+        lines.add(
+            (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
+      }
+      scope.examples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
+      appendPlannedChanges(scope, lines);
+      scope.notes().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
+    }
+    report.notes().forEach(n -> lines.add("note: " + TerminalEscaper.escape(n)));
+    report.errors().forEach(e -> lines.add("error: " + TerminalEscaper.escape(e)));
+    return lines;
+  }
+
+  private static String formatCounts(ScopeReport scope, boolean dryRun) {
+    return scope.applied().orElse(0)
+        + (dryRun ? " to write" : " written")
+        + countIfPositive(scope.unchanged(), "already present")
+        + countIfPositive(scope.removed(), dryRun ? "to remove" : "removed")
+        + countIfPositive(scope.refused(), "refused")
+        + countIfPositive(scope.mismatched(), "failed verification")
+        + countIfPositive(scope.extra(), "found only on this host");
+  }
+
+  private static String countIfPositive(OptionalLong count, String label) {
+    return count.orElse(0) > 0 ? ", " + count.getAsLong() + " " + label : "";
+  }
+
+  /** Appends the sample changes of a dry run, followed by the number of changes not listed. */
+  private static void appendPlannedChanges(ScopeReport scope, List<String> lines) {
+    List<String> planned = scope.planned();
+    planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
+    long all = scope.applied().orElse(0) + scope.removed().orElse(0) + scope.extra().orElse(0);
+    if (!planned.isEmpty() && all > planned.size()) {
+      lines.add("  and " + (all - planned.size()) + " more");
+    }
+  }
+}

@@ -1,0 +1,85 @@
+package io.ssyncd.ctl.snapshot;
+
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.IoErrorText;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.SavedTable;
+import io.ssyncd.table.SavedTableReader;
+import io.ssyncd.table.UnusableSnapshotException;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** Reads and verifies a file written by {@code ssyncdctl snapshot save}. */
+final class SavedSnapshotFile {
+  private SavedSnapshotFile() {}
+
+  /**
+   * Reads and verifies the whole file.
+   *
+   * @param recordConsumer receives every record; the records are known to be valid only after this
+   *     method returns
+   * @return the file's header
+   * @throws ControlException if the file is unreadable or corrupt
+   */
+  static SavedTable read(Path file, Consumer<SessionRecord> recordConsumer)
+      throws ControlException {
+    try {
+      return verify(file, recordConsumer);
+    } catch (UnusableSnapshotException e) {
+      throw new ControlException(ExitCode.REFUSED, "damaged", file + ": " + e.getMessage());
+    } catch (AccessDeniedException e) {
+      throw new ControlException(
+          ExitCode.NO_PERMISSION, "no-permission", "Cannot read " + file + ": permission denied.");
+    } catch (IOException e) {
+      throw new ControlException(
+          ExitCode.NO_INPUT, "no-input", "Cannot read " + file + ": " + IoErrorText.of(e) + ".");
+    }
+  }
+
+  /**
+   * Reads and verifies the whole file like {@link #read}, but leaves I/O errors to the caller.
+   *
+   * @throws UnusableSnapshotException if the file is corrupt; the message gives the position
+   */
+  static SavedTable verify(Path file, Consumer<SessionRecord> recordConsumer) throws IOException {
+    try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
+      SavedTableReader reader = new SavedTableReader(in);
+      List<SessionRecord> some = reader.next();
+      while (!some.isEmpty()) {
+        some.forEach(recordConsumer);
+        some = reader.next();
+      }
+      return reader.header();
+    }
+  }
+
+  /** Summarizes a saved snapshot: the record counts, the cluster name and the log index. */
+  static String describe(SnapshotResponse saved) {
+    StringBuilder others = new StringBuilder();
+    for (Kind kind : Kind.values()) {
+      if (!kind.isReadByAll() && saved.hasKind(kind.word())) {
+        others.append(", ").append(saved.recordsOf(kind.word())).append(' ').append(kind.word());
+      }
+    }
+    return saved.recordsOf(RecordKindArgument.HTTP)
+        + " HTTP sessions and "
+        + saved.recordsOf(RecordKindArgument.RECENT)
+        + " recent entries"
+        + others
+        + " of cluster "
+        + TerminalEscaper.escape(saved.cluster())
+        + " at log index "
+        + saved.index();
+  }
+}

@@ -1,0 +1,84 @@
+package io.ssyncd.ctl.snapshot;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.table.SavedTable;
+import java.nio.file.Path;
+import java.time.Instant;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code ssyncdctl snapshot restore}. The whole file is verified before any request is
+ * sent to the daemon.
+ */
+@Command(
+    name = "restore",
+    description = {
+      "Replaces the records on all members with those in a saved file.",
+      "Sessions that were used after the file was saved are kept. The leader writes the restored"
+          + " records to its Pound and kernel before it resumes replication. On a terminal, the"
+          + " command asks for confirmation first."
+    },
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl snapshot restore /root/before-the-move",
+      "",
+      "Exit codes: 0 restored; 65 the file is damaged, too large or from another",
+      "cluster; 66 the file cannot be read; 75 no quorum, and nothing has changed; 77",
+      "permission denied."
+    })
+final class SnapshotRestoreCommand extends BaseCommand {
+
+  @Parameters(
+      index = "0",
+      paramLabel = "FILE",
+      description = "A file created by ssyncdctl snapshot save.")
+  private Path file = Path.of("");
+
+  @Option(
+      names = "--force",
+      description = "Restore even if the file comes from a cluster with a different name.")
+  private boolean force;
+
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
+  private boolean yes;
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    SavedTable saved = SavedSnapshotFile.read(file, record -> {});
+    String question =
+        "Replace all records in the cluster with the "
+            + saved.records()
+            + " records saved at "
+            + Instant.ofEpochMilli(saved.savedAtMs())
+            + " from cluster "
+            + saved.cluster()
+            + "?";
+    if (!yes && !context.confirm(question, "Cancelled. Nothing was restored.")) {
+      return 0;
+    }
+    ObjectNode request = CliContext.newRequest("snapshot-restore").put("otherCluster", force);
+    DaemonResponse answer =
+        context.upload(request, file, "restoring " + saved.records() + " records");
+    if (context.isJson()) {
+      context.printJson(answer.result());
+    } else {
+      SnapshotResponse restored = new SnapshotResponse(answer.result());
+      context
+          .err()
+          .println(
+              "restored "
+                  + SavedSnapshotFile.describe(restored)
+                  + "; records kept because they are newer than the file: "
+                  + restored.kept());
+    }
+    return answer.exitCode();
+  }
+}

@@ -1,0 +1,156 @@
+package io.ssyncd.ctl.snapshot;
+
+import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.cli.response.SnapshotResponse.Chunk;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.client.IoErrorText;
+import io.ssyncd.ctl.terminal.TerminalProgressLine;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.table.SavedTable;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code ssyncdctl snapshot save}. The snapshot is written to a temporary file with mode
+ * 0600, synced, verified and then renamed atomically.
+ */
+@Command(
+    name = "save",
+    description = {
+      "Saves all replicated records to a file on this host.",
+      "The file is a consistent copy at one log index. Only you can read it, because it contains"
+          + " session keys."
+    },
+    footer = {
+      "",
+      "If the cluster holds secret session keys, only root and the group in",
+      "control.secrets may save a snapshot.",
+      "",
+      "Examples:",
+      "  ssyncdctl snapshot save /root/before-the-move",
+      "",
+      "Exit codes: 0 saved; 73 the file already exists or cannot be created; 75 no",
+      "quorum; 77 permission denied."
+    })
+final class SnapshotSaveCommand extends BaseCommand {
+
+  @Parameters(index = "0", paramLabel = "FILE", description = "The file to create.")
+  private Path file = Path.of("");
+
+  @Option(names = "--force", description = "Replace FILE if it exists.")
+  private boolean force;
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    Path target = file.toAbsolutePath();
+    if (!force && Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
+      throw new ControlException(
+          ExitCode.CANNOT_CREATE, "exists", file + " already exists. Use --force to replace it.");
+    }
+    Path temporaryFile = null;
+    try {
+      // Files.createTempFile makes the file readable only by its owner.
+      temporaryFile =
+          Files.createTempFile(
+              Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
+      DaemonResponse answer = downloadSnapshot(context, temporaryFile);
+      SavedTable unused = SavedSnapshotFile.verify(temporaryFile, record -> {});
+      Files.move(
+          temporaryFile,
+          target,
+          StandardCopyOption.ATOMIC_MOVE,
+          StandardCopyOption.REPLACE_EXISTING);
+      fsyncDirectory(Objects.requireNonNull(target.getParent()));
+      if (context.isJson()) {
+        context.printJson(answer.result());
+      } else {
+        context
+            .err()
+            .println(
+                "saved "
+                    + SavedSnapshotFile.describe(new SnapshotResponse(answer.result()))
+                    + " to "
+                    + file);
+      }
+      return answer.exitCode();
+    } catch (IOException e) {
+      throw toControlException(e);
+    } finally {
+      deleteTemporaryFile(temporaryFile);
+    }
+  }
+
+  private static DaemonResponse downloadSnapshot(CliContext context, Path to)
+      throws ControlException, IOException {
+    try (FileChannel channel = FileChannel.open(to, StandardOpenOption.WRITE);
+        OutputStream out = Channels.newOutputStream(channel);
+        TerminalProgressLine progress = context.startProgress("saving")) {
+      IOException[] failed = new IOException[1];
+      DaemonResponse answer =
+          context.sendRequestWithFile(
+              CliContext.newRequest("snapshot-save"),
+              item -> {
+                try {
+                  if (failed[0] == null) {
+                    out.write(new Chunk(item).data());
+                    progress.setDetail(channel.position() / 1024 + " KiB");
+                  }
+                } catch (IOException e) {
+                  failed[0] = e;
+                }
+              });
+      if (failed[0] != null) {
+        throw failed[0];
+      }
+      channel.force(true);
+      return answer;
+    }
+  }
+
+  private static void fsyncDirectory(Path directory) throws IOException {
+    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+      channel.force(true);
+    }
+  }
+
+  private ControlException toControlException(IOException e) {
+    if (e instanceof AccessDeniedException) {
+      return new ControlException(
+          ExitCode.NO_PERMISSION,
+          "no-permission",
+          "Cannot create " + file + ": permission denied.");
+    }
+    String why =
+        e instanceof NoSuchFileException ? "the directory does not exist" : IoErrorText.of(e);
+    return new ControlException(
+        ExitCode.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + why + ".");
+  }
+
+  private static void deleteTemporaryFile(@Nullable Path temporaryFile) {
+    try {
+      if (temporaryFile != null) {
+        Files.deleteIfExists(temporaryFile);
+      }
+    } catch (IOException e) {
+      throw new java.io.UncheckedIOException(
+          "cannot remove the temporary file " + temporaryFile, e);
+    }
+  }
+}

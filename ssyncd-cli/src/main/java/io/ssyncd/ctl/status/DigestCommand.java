@@ -1,0 +1,104 @@
+package io.ssyncd.ctl.status;
+
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.DigestResponse;
+import io.ssyncd.cli.response.DigestResponse.MemberDigest;
+import io.ssyncd.cli.response.DigestResponse.ScopeDigests;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.view.FeedsText;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+
+/**
+ * Implements {@code ssyncdctl digest}, which compares the members' checksums of the replicated
+ * state.
+ */
+@Command(
+    name = "digest",
+    description = {
+      "Checks whether all members hold the same records.",
+      "All members compute a checksum at the same log index. The output has one line for the entire"
+          + " replicated state, then one for each farm, table or map."
+    },
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl digest   compare all members",
+      "",
+      "Exit codes: 0 all members are equal; 65 some members differ; 75 there is no",
+      "quorum, or a member cannot be compared now."
+    })
+public final class DigestCommand extends BaseCommand {
+  private static final String ROW = "%-8s %-26s %9s  %-16s  %s";
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    DaemonResponse response =
+        context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
+    return context.print(response, json -> DigestCommand.formatReport(new DigestResponse(json)));
+  }
+
+  static String formatReport(DigestResponse report) {
+    StringBuilder out = new StringBuilder();
+    out.append("Comparison at log index ").append(report.index()).append(": ");
+    out.append(TerminalEscaper.escape(report.result())).append("\n\n");
+    appendLine(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
+    appendRow(out, "all", "", report.members());
+    for (ScopeDigests scope : report.scopes()) {
+      appendRow(out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.members());
+    }
+    return out.toString();
+  }
+
+  /**
+   * Appends a row with the majority's record count and digest, followed by the members grouped by
+   * comparison result.
+   */
+  private static void appendRow(
+      StringBuilder out, String kind, String scope, List<MemberDigest> members) {
+    MemberDigest agreeingMember = null;
+    Map<String, List<String>> byResult = new LinkedHashMap<>();
+    for (MemberDigest member : members) {
+      String result = member.result();
+      agreeingMember = agreeingMember == null && result.equals("equal") ? member : agreeingMember;
+      byResult
+          .computeIfAbsent(result, unused -> new ArrayList<>())
+          .add(
+              TerminalEscaper.escape(member.name())
+                  + (hasDifferentDigest(member) ? formatMemberDigest(member) : ""));
+    }
+    String results =
+        byResult.entrySet().stream()
+            .map(each -> each.getKey() + ": " + String.join(", ", each.getValue()))
+            .collect(Collectors.joining("; "));
+    appendLine(
+        out,
+        kind,
+        scope,
+        agreeingMember != null && agreeingMember.hasRecords()
+            ? Long.toString(agreeingMember.records())
+            : "",
+        agreeingMember != null && agreeingMember.hasDigest() ? agreeingMember.digest() : "-",
+        results);
+  }
+
+  private static boolean hasDifferentDigest(MemberDigest member) {
+    return member.result().equals("differs");
+  }
+
+  private static String formatMemberDigest(MemberDigest member) {
+    String records = member.hasRecords() ? member.records() + " records, " : "";
+    return " (" + records + member.digest() + ")";
+  }
+
+  private static void appendLine(StringBuilder out, Object... columns) {
+    out.append(String.format(ROW, columns).stripTrailing()).append('\n');
+  }
+}

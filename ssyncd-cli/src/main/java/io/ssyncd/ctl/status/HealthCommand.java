@@ -1,0 +1,60 @@
+package io.ssyncd.ctl.status;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import picocli.CommandLine.Command;
+
+/** Implements {@code ssyncdctl health}, which prints the cluster health as one word. */
+@Command(
+    name = "health",
+    description = "Prints the cluster health as one word, for scripts.",
+    footer = {
+      "",
+      "The word is healthy, degraded, no-quorum, not-running or unknown.",
+      "",
+      "Examples:",
+      "  ssyncdctl health",
+      "  ssyncdctl health >/dev/null || send-alert",
+      "",
+      "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 3 the daemon is not running; 4",
+      "unknown."
+    })
+public final class HealthCommand extends BaseCommand {
+  private static final String[] WORDS = {"healthy", "degraded", "no-quorum"};
+
+  @Override
+  protected int run(CliContext context) {
+    try {
+      DaemonResponse answer = StatusCommand.fetchStatus(context);
+      String word = answer.exitCode() < WORDS.length ? WORDS[answer.exitCode()] : "unknown";
+      if (context.isJson()) {
+        ObjectNode health = JsonNodeFactory.instance.objectNode();
+        health.put("version", 1).put("health", word);
+        health.set("warnings", new ClusterView(answer.result()).warningsJson());
+        context.printJson(health);
+      } else {
+        context.printLatin1(word + "\n");
+      }
+      return answer.exitCode();
+    } catch (ControlException e) {
+      int exit = StatusCommand.exitCodeFor(e);
+      String word = exit == ExitCode.NOT_RUNNING ? "not-running" : "unknown";
+      if (context.isJson()) {
+        ObjectNode health = JsonNodeFactory.instance.objectNode();
+        health.put("version", 1).put("health", word).put("error", e.code());
+        health.putArray("warnings");
+        context.printJson(health);
+      } else {
+        context.printLatin1(word + "\n");
+      }
+      context.err().println("ssyncdctl: " + e.getMessage());
+      return exit;
+    }
+  }
+}

@@ -1,0 +1,100 @@
+package io.ssyncd.ctl.status;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.client.DaemonStartupWait;
+import io.ssyncd.ctl.view.StatusText;
+import io.ssyncd.ctl.view.Verbosity;
+import io.ssyncd.daemon.control.api.ExitCode;
+import java.time.Duration;
+import java.time.Instant;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/**
+ * Implements {@code ssyncdctl status}, which shows whether the cluster is healthy and ready for a
+ * failover.
+ */
+@Command(
+    name = "status",
+    description = "Shows whether the cluster is healthy and ready for a failover.",
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl status             show cluster health, members and warnings",
+      "  ssyncdctl status --verbose   add internal states and counters",
+      "  ssyncdctl -o json status     print a stable format for scripts",
+      "",
+      "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 3 the daemon is not running; 4",
+      "unknown (permission denied, or no response)."
+    })
+public final class StatusCommand extends BaseCommand {
+  private static final int DEFAULT_MAX_ROWS = 10;
+
+  /** The time that a newly started member needs to contact a quorum, if a quorum is reachable. */
+  private static final Duration STARTUP_QUORUM_WAIT = Duration.ofSeconds(5);
+
+  @Option(
+      names = "--all",
+      description =
+          "List all members, farms, tables and maps. By default, each list stops after ten.")
+  private boolean all;
+
+  @Option(
+      names = {"-v", "--verbose"},
+      description =
+          "Add Raft terms and indexes, internal states, keepalived track file values and write"
+              + " counts.")
+  private boolean verbose;
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    try {
+      DaemonResponse answer = fetchStatus(context);
+      int rows = all ? Integer.MAX_VALUE : DEFAULT_MAX_ROWS;
+      Verbosity verbosity = verbose ? Verbosity.VERBOSE : Verbosity.NORMAL;
+      return context.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbosity));
+    } catch (ControlException e) {
+      return reportFailure(context, e);
+    }
+  }
+
+  /**
+   * Requests the status. Retries briefly if a newly started daemon reports no quorum, because that
+   * daemon may not have contacted the other members yet.
+   */
+  static DaemonResponse fetchStatus(CliContext context) throws ControlException {
+    DaemonStartupWait starting = new DaemonStartupWait(STARTUP_QUORUM_WAIT);
+    ObjectNode request = CliContext.newRequest("status").put("details", !context.isJson());
+    DaemonResponse answer = context.sendRequestWithFile(request);
+    while (lacksQuorum(answer) && starting.pauseIfDaemonIsStarting()) {
+      answer = context.sendRequestWithFile(request);
+    }
+    return answer;
+  }
+
+  private static boolean lacksQuorum(DaemonResponse answer) {
+    return answer.exitCode() == ExitCode.NO_QUORUM
+        && !new ClusterView(answer.result()).members().isEmpty();
+  }
+
+  private static int reportFailure(CliContext context, ControlException e) {
+    if (context.isJson()) {
+      context.printJson(
+          JsonNodeFactory.instance.objectNode().put("version", 1).put("error", e.code()));
+    } else {
+      context.err().println("ssyncdctl: " + e.getMessage());
+    }
+    return exitCodeFor(e);
+  }
+
+  /** Returns the exit code of {@code status} and {@code health} for a failed status request. */
+  static int exitCodeFor(ControlException e) {
+    return e.exitCode() == ExitCode.ABSENT ? ExitCode.NOT_RUNNING : ExitCode.UNKNOWN;
+  }
+}

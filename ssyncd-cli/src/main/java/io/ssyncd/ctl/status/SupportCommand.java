@@ -1,0 +1,273 @@
+package io.ssyncd.ctl.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.SupportResult;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.client.IoErrorText;
+import io.ssyncd.ctl.client.JsonText;
+import io.ssyncd.ctl.terminal.TerminalProgressLine;
+import io.ssyncd.daemon.Version;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsException;
+import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.node.warning.Redaction;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.URLConnection;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code ssyncdctl support}, which builds an archive for a bug report. Collection
+ * failures are noted in the archive, so the command also works without a running daemon.
+ */
+@Command(
+    name = "support",
+    description = "Collects configuration, status and logs for a bug report.",
+    footer = {
+      "",
+      "The zip archive also contains metrics, software versions and kernel settings.",
+      "It contains the names and addresses of hosts, farms and backends. It contains",
+      "no session keys, client addresses or configured secrets.",
+      "",
+      "Examples:",
+      "  ssyncdctl support   create ./ssyncd-support-TIME.zip",
+      "  ssyncdctl support /tmp/lb1.zip",
+      "",
+      "Exit codes: 0 created; 73 the file already exists or cannot be created."
+    })
+public final class SupportCommand extends BaseCommand {
+  private static final int METRICS_TIMEOUT_MS = 10_000;
+
+  /**
+   * Matches log lines of release 1.0.0 that contain a record or a hook's output, because such lines
+   * remain in the log after an upgrade. Later releases mark sensitive text with {@link
+   * Redaction#quote} instead.
+   */
+  private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
+      Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
+
+  /**
+   * Matches the arguments of a hook command, which are removed because they may contain access
+   * tokens.
+   */
+  private static final Pattern HOOK_ARGUMENTS =
+      Pattern.compile("^\\[([^,\\]]*), .*\\]$", Pattern.DOTALL);
+
+  @Parameters(
+      index = "0",
+      arity = "0..1",
+      paramLabel = "FILE",
+      description = "The archive to create (default: ssyncd-support-TIME.zip).")
+  private @Nullable Path file;
+
+  @Option(
+      names = {"-c", "--config"},
+      paramLabel = "FILE",
+      defaultValue = "/etc/ssyncd/ssyncd.conf",
+      description = "The daemon's configuration file (default: ${DEFAULT-VALUE}).")
+  private Path config = Path.of("");
+
+  @Option(
+      names = "--log-file",
+      paramLabel = "FILE",
+      defaultValue = "/var/log/ssyncd/ssyncd.log",
+      description =
+          "The daemon's log file, included in addition to the journal if it exists (default:"
+              + " ${DEFAULT-VALUE}).")
+  private Path logFile = Path.of("");
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    Path target = file == null ? Path.of("ssyncd-support-" + fileNameTimestamp() + ".zip") : file;
+    ObjectNode result =
+        JsonNodeFactory.instance.objectNode().put("version", 1).put("file", target.toString());
+    boolean begun = false;
+    try (SupportArchive archive = new SupportArchive(target);
+        TerminalProgressLine progress = context.startProgress("collecting")) {
+      begun = true;
+      progress.setDetail("configuration");
+      archive.add("configuration.txt", this::collectConfiguration);
+      progress.setDetail("status and metrics");
+      archive.add("status.json", () -> collectStatus(context));
+      archive.add("metrics.txt", this::collectMetrics);
+      progress.setDetail("logs");
+      archive.add("journal.txt", SupportCommand::collectJournal);
+      if (Files.exists(logFile)) {
+        archive.add("log.txt", () -> redact(HostDiagnostics.readTail(logFile)));
+      }
+      progress.setDetail("versions and kernel settings");
+      archive.add(
+          "versions.txt",
+          () -> new Version().getVersion()[0] + "\n" + HostDiagnostics.readSoftwareVersions());
+      archive.add("kernel.txt", HostDiagnostics::readKernelSettings);
+      archive.add("units.txt", SupportCommand::collectSystemdUnits);
+      archive.failedEntries().forEach(result.putObject("missing")::put);
+    } catch (FileAlreadyExistsException e) {
+      throw new ControlException(
+          ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
+    } catch (IOException e) {
+      String half = begun ? deleteIncompleteArchive(target) : "";
+      throw new ControlException(
+          ExitCode.CANNOT_CREATE,
+          "cannot-create",
+          "Cannot create " + target + ": " + IoErrorText.of(e) + "." + half);
+    }
+    return context.print(
+        new DaemonResponse(ExitCode.OK, result),
+        json -> SupportCommand.formatResult(new SupportResult(json)));
+  }
+
+  /**
+   * Deletes a partly written archive, which would block the next attempt. Returns a sentence for
+   * the error message if the deletion fails.
+   */
+  private static String deleteIncompleteArchive(Path target) {
+    try {
+      Files.deleteIfExists(target);
+      return "";
+    } catch (IOException e) {
+      return " The incomplete file could not be removed.";
+    }
+  }
+
+  private static String fileNameTimestamp() {
+    return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
+  }
+
+  private static String formatResult(SupportResult result) {
+    StringBuilder out = new StringBuilder(result.file() + "\n");
+    result
+        .missing()
+        .forEach(
+            (part, reason) ->
+                out.append("Could not collect " + part + ": ")
+                    .append(TerminalEscaper.escape(reason) + "\n"));
+    return out.toString();
+  }
+
+  private String collectConfiguration() throws IOException {
+    StringBuilder all =
+        new StringBuilder("Effective settings of " + config + ", including defaults\n\n");
+    readSettings()
+        .values()
+        .forEach(
+            (key, value) ->
+                all.append(key)
+                    .append(" = ")
+                    .append(key.startsWith("hooks.") ? withoutArguments(value) : value)
+                    .append('\n'));
+    return all.toString();
+  }
+
+  private static String withoutArguments(String command) {
+    return HOOK_ARGUMENTS.matcher(command).replaceFirst("[$1, ...]");
+  }
+
+  private Settings readSettings() throws IOException {
+    try {
+      return SettingsFile.read(config);
+    } catch (SettingsException e) {
+      throw new IOException(String.join("; ", e.problems()), e);
+    }
+  }
+
+  private static String collectStatus(CliContext context) throws IOException {
+    try {
+      ObjectNode status = context.sendRequestWithFile(CliContext.newRequest("status")).result();
+      for (String examples : List.of("examples", "planned")) {
+        status.findParents(examples).forEach(its -> ((ObjectNode) its).remove(examples));
+      }
+      return JsonText.serialize(redact(status)) + "\n";
+    } catch (ControlException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** Removes sensitive text from every string of the JSON document, in place. */
+  private static JsonNode redact(JsonNode node) {
+    if (node instanceof ObjectNode object) {
+      object.properties().forEach(field -> field.setValue(redact(field.getValue())));
+    } else if (node instanceof ArrayNode array) {
+      for (int i = 0; i < array.size(); i++) {
+        array.set(i, redact(array.get(i)));
+      }
+    }
+    return node.isTextual() ? TextNode.valueOf(redact(node.asText())) : node;
+  }
+
+  private static String redact(String text) {
+    return Arrays.stream(text.split("\n", -1))
+        .map(Redaction::withoutQuote)
+        .map(line -> SENSITIVE_LOG_TEXT_1_0.matcher(line).replaceFirst("$1(left out)"))
+        .collect(Collectors.joining("\n"));
+  }
+
+  private String collectMetrics() throws IOException {
+    InetSocketAddress at =
+        readSettings()
+            .metrics()
+            .orElseThrow(() -> new IOException("metrics are disabled (metrics.listen = off)"));
+    InetAddress host =
+        at.getAddress() != null && at.getAddress().isAnyLocalAddress()
+            ? InetAddress.getLoopbackAddress()
+            : at.getAddress();
+    String name = host == null ? at.getHostString() : host.getHostAddress();
+    URI metrics =
+        URI.create(
+            "http://"
+                + (name.contains(":") ? "[" + name + "]" : name)
+                + ":"
+                + at.getPort()
+                + "/metrics");
+    URLConnection connection = metrics.toURL().openConnection();
+    connection.setConnectTimeout(METRICS_TIMEOUT_MS);
+    connection.setReadTimeout(METRICS_TIMEOUT_MS);
+    try (InputStream in = connection.getInputStream()) {
+      return new String(in.readNBytes(HostDiagnostics.MAX_BYTES), StandardCharsets.UTF_8);
+    }
+  }
+
+  private static String collectSystemdUnits() throws IOException {
+    String properties =
+        "Id,LoadState,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp,ExecMainStatus,StatusText,FragmentPath,DropInPaths,After";
+    return HostDiagnostics.runAndCaptureOutput(
+        List.of("systemctl", "show", "--property=" + properties, "ssyncd", "keepalived", "pound"));
+  }
+
+  private static String collectJournal() throws IOException {
+    return redact(
+        HostDiagnostics.runAndCaptureOutput(
+            List.of(
+                "journalctl",
+                "--no-pager",
+                "--quiet",
+                "--output=short-iso",
+                "--lines=50000",
+                "--unit=ssyncd")));
+  }
+}

@@ -1,0 +1,43 @@
+package io.ssyncd.ctl.terminal;
+
+import io.ssyncd.cli.TerminalEscaper;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.PrintStream;
+import java.nio.charset.Charset;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Asks the operator for a yes or no confirmation. If standard input is not a terminal, the command
+ * proceeds without a prompt.
+ */
+public final class ConfirmationPrompt {
+  private ConfirmationPrompt() {}
+
+  /**
+   * Whether to go on.
+   *
+   * @param question in words, without the choice
+   * @param to where the question goes: beside the answer, which may be read by a program
+   */
+  public static boolean confirm(String question, PrintStream to) {
+    if (!Terminal.current().in()) {
+      return true;
+    }
+    to.print(TerminalEscaper.escape(question) + " [y/N] ");
+    to.flush();
+    String answer = readLine();
+    return answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
+  }
+
+  private static @Nullable String readLine() {
+    try {
+      return new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
+          .readLine();
+    } catch (IOException e) {
+      return null; // A failure to read the terminal counts as "no".
+    }
+  }
+}

@@ -1,0 +1,34 @@
+package io.ssyncd.ctl.terminal;
+
+import java.util.Map;
+
+/**
+ * Describes which standard streams are terminals. The {@code bin/ssyncdctl} script detects this,
+ * because Java cannot test each stream separately and behaves differently across releases.
+ *
+ * @param in whether standard input is a terminal
+ * @param out whether standard output is a terminal
+ * @param err whether standard error is a terminal
+ * @param supportsCursorMovement whether the terminal can move the cursor
+ */
+public record Terminal(boolean in, boolean out, boolean err, boolean supportsCursorMovement) {
+  /**
+   * The system property in which {@code bin/ssyncdctl} lists the file descriptors (0, 1, 2) that
+   * are terminals.
+   */
+  static final String PROPERTY = "ssyncd.terminal";
+
+  /** Returns the terminal capabilities of this process. */
+  public static Terminal current() {
+    return of(System.getProperty(PROPERTY, ""), System.getenv());
+  }
+
+  static Terminal of(String streams, Map<String, String> environment) {
+    String term = environment.getOrDefault("TERM", "dumb");
+    return new Terminal(
+        streams.contains("0"),
+        streams.contains("1"),
+        streams.contains("2"),
+        !term.isEmpty() && !term.equals("dumb"));
+  }
+}

@@ -1,0 +1,49 @@
+package io.ssyncd.ctl.terminal;
+
+import io.ssyncd.cli.TerminalEscaper;
+
+/** Wraps text into lines of at most {@link ColumnText#MAX_LINE_WIDTH} columns. */
+public final class WordWrapper {
+  private WordWrapper() {}
+
+  /**
+   * Wraps text at spaces.
+   *
+   * @param firstPrefix the prefix of the first line
+   * @param continuationPrefix the prefix of all following lines
+   */
+  public static String wrap(String firstPrefix, String continuationPrefix, String text) {
+    StringBuilder out = new StringBuilder();
+    StringBuilder line = new StringBuilder(firstPrefix);
+    boolean begun = false;
+    for (String word : TerminalEscaper.escape(text).strip().split(" +")) {
+      int room =
+          ColumnText.MAX_LINE_WIDTH - ColumnText.displayWidth(line.toString()) - (begun ? 1 : 0);
+      if (begun && ColumnText.displayWidth(word) > room) {
+        newLine(out, line, continuationPrefix);
+        begun = false;
+      }
+      line.append(begun ? " " : "");
+      word.codePoints().forEach(codePoint -> append(codePoint, out, line, continuationPrefix));
+      begun = true;
+    }
+    return out.append(line.toString().stripTrailing()).append('\n').toString();
+  }
+
+  /** Appends one character, starting a new line if a word is too long to fit on one line. */
+  private static void append(
+      int codePoint, StringBuilder out, StringBuilder line, String continuationPrefix) {
+    String character = Character.toString(codePoint);
+    if (ColumnText.displayWidth(line.toString()) + ColumnText.displayWidth(character)
+        > ColumnText.MAX_LINE_WIDTH) {
+      newLine(out, line, continuationPrefix);
+    }
+    line.append(character);
+  }
+
+  private static void newLine(StringBuilder out, StringBuilder line, String continuationPrefix) {
+    out.append(line.toString().stripTrailing()).append('\n');
+    line.setLength(0);
+    line.append(continuationPrefix);
+  }
+}

@@ -1,0 +1,140 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DataStatusResponse;
+import io.ssyncd.cli.response.DataStatusResponse.Dataset;
+import io.ssyncd.cli.response.DataStatusResponse.DatasetReplica;
+import io.ssyncd.cli.response.DataStatusResponse.Generation;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Formats the results of the dataset commands as text for an 80-column terminal. */
+public final class DatasetText {
+  private DatasetText() {}
+
+  /** Formats the output of {@code ssyncdctl data status}. */
+  public static String formatStatus(DataStatusResponse status) {
+    List<String> sets = new ArrayList<>();
+    status.sets().forEach(set -> sets.add(formatDataset(set)));
+    return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
+  }
+
+  private static String formatDataset(Dataset set) {
+    StringBuilder out = new StringBuilder();
+    if (set.isStarted()) {
+      out.append(
+          WordWrapper.wrap(
+              "", "  ", formatLiveMember(set) + formatNewestSnapshot(set.generations())));
+      if (!set.origin().isEmpty()) {
+        out.append(WordWrapper.wrap("  ", "  ", set.origin()));
+      }
+      if (!set.copies().isEmpty()) {
+        out.append('\n').append(replicaTable(set));
+      }
+    } else {
+      out.append(
+          WordWrapper.wrap(
+              "",
+              "  ",
+              formatLiveMember(set)
+                  + ". Move leadership to the host with the data. On that host, run:"));
+      out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + set.name()));
+    }
+    for (String name : set.failing()) {
+      out.append(
+          WordWrapper.wrap(
+              "! ",
+              "  ",
+              "A dataset operation is failing on "
+                  + name
+                  + ". Run ssyncdctl status on that member for the reason."));
+    }
+    for (String name : set.preservedCopies()) {
+      out.append(WordWrapper.wrap("! Preserved copy on this host: ", "  ", name));
+    }
+    return out.toString();
+  }
+
+  private static String formatLiveMember(Dataset set) {
+    String name = set.name();
+    if (!set.isStarted()) {
+      return name + ": NOT STARTED";
+    }
+    return name + (set.serving() ? ": live on " : ": NOT LIVE, was last live on ") + set.live();
+  }
+
+  private static String formatNewestSnapshot(List<Generation> generations) {
+    if (generations.isEmpty()) {
+      return "";
+    }
+    Generation last = generations.get(generations.size() - 1);
+    return ", newest snapshot " + last.name() + " taken at " + TimeText.formatTimestamp(last.at());
+  }
+
+  private static TextGrid replicaTable(Dataset set) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 18),
+            TextGrid.leftColumn("UP", 3),
+            TextGrid.leftColumn("REPLICA", 8),
+            TextGrid.leftColumn("GENERATION", 20),
+            TextGrid.rightColumn("AGE", 11),
+            TextGrid.rightColumn("BYTES BEHIND", 13));
+    for (DatasetReplica copy : set.copies()) {
+      grid.addRow(
+          copy.member(),
+          copy.reachable() ? "yes" : "NO",
+          copy.state(),
+          copy.generation(),
+          formatAge(copy).orElse("-"),
+          copy.bytesBehind());
+    }
+    return grid;
+  }
+
+  private static Optional<String> formatAge(DatasetReplica copy) {
+    return copy.hasAgeSeconds()
+        ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(copy.ageSeconds())))
+        : Optional.empty();
+  }
+
+  /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
+  static String formatSummary(Dataset set) {
+    StringBuilder out = new StringBuilder(formatLiveMember(set));
+    if (set.isStarted()) {
+      for (DatasetReplica copy : set.copies()) {
+        String state = copy.state();
+        out.append("; ")
+            .append(copy.member())
+            .append(
+                state.equals("none")
+                    ? " has no replica"
+                    : state.equals("same") ? " up to date" : " " + state)
+            .append(formatAge(copy).map(age -> ", " + age + " old").orElse(""))
+            .append(copy.reachable() ? "" : ", unreachable");
+      }
+    }
+    return out.toString();
+  }
+
+  /** Formats the result of {@code data start}, {@code data snapshot} or {@code data pull}. */
+  public static String formatGenerationResult(DataActionResponse result, String words) {
+    return WordWrapper.wrap("", "  ", result.set() + ": " + words + " " + result.generation());
+  }
+
+  /** Formats the output of {@code ssyncdctl data drop}. */
+  public static String formatDropResult(DataActionResponse result) {
+    String did = result.dryRun() ? "would destroy " : "destroyed ";
+    StringBuilder out = new StringBuilder();
+    result
+        .dropped()
+        .forEach(place -> out.append(did).append(TerminalEscaper.escape(place)).append('\n'));
+    return out.toString();
+  }
+}

@@ -1,0 +1,94 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.DiffResponse;
+import io.ssyncd.cli.response.DiffResponse.RecordPair;
+import io.ssyncd.cli.response.DiffResponse.ScopeDiff;
+import io.ssyncd.cli.response.RecordView;
+import java.time.Instant;
+
+/** Formats the result of {@code ssyncdctl diff} as text. */
+public final class DiffText {
+  private DiffText() {}
+
+  public static String format(DiffResponse diff) {
+    StringBuilder out = new StringBuilder();
+    String first = TerminalEscaper.escape(diff.firstMember());
+    String second = TerminalEscaper.escape(diff.secondMember());
+    appendLine(
+        out,
+        "Comparison at log index %d of %s and %s: %s",
+        diff.index(),
+        first,
+        second,
+        diff.result());
+    appendLine(out, "");
+    appendLine(out, "%-8s %-26s %12s %12s  %s", "KIND", FeedsText.HEADING, first, second, "RESULT");
+    for (ScopeDiff scope : diff.scopes()) {
+      appendLine(
+          out,
+          "%-8s %-26s %12d %12d  %s",
+          scope.kind(),
+          TerminalEscaper.escape(scope.scope()),
+          scope.firstCount(),
+          scope.secondCount(),
+          scope.result());
+    }
+    for (String rest : diff.rest()) {
+      appendLine(out, "%s", TerminalEscaper.escape(rest));
+    }
+    for (RecordPair record : diff.records()) {
+      RecordView one = record.first();
+      RecordView two = record.second();
+      appendLine(out, "");
+      appendLine(out, "%s", formatRecordKey(one.isNull() ? two : one));
+      appendLine(out, "  %s: %s", first, formatRecordValue(one));
+      appendLine(out, "  %s: %s", second, formatRecordValue(two));
+    }
+    if (diff.more()) {
+      appendLine(out, "");
+      appendLine(out, "More records differ. Raise --limit to list them.");
+    }
+    return out.toString();
+  }
+
+  private static String formatRecordKey(RecordView record) {
+    String scope = record.kind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
+    if (!record.hasKey()) {
+      return scope + record.address();
+    }
+    String name = record.hasName() ? ", session " + record.name() : "";
+    return scope
+        + (record.hasListener()
+            ? TerminalEscaper.escape(SessionLocationText.describe(record)) + name + ", "
+            : "")
+        + "key "
+        + (record.hasVisibleKey() ? TerminalEscaper.escape(record.key()) : "(not shown)");
+  }
+
+  private static String formatRecordValue(RecordView record) {
+    if (record.isNull()) {
+      return "-";
+    }
+    if (record.hasText()) {
+      return TerminalEscaper.escape(record.text());
+    }
+    if (record.hasStampsMs()) {
+      return "ttl "
+          + record.ttl()
+          + ", "
+          + record.stampsMs().size()
+          + " hits, last seen "
+          + Instant.ofEpochMilli(record.lastSeenMs());
+    }
+    return "backend "
+        + TerminalEscaper.escape(SessionLocationText.backendLabelWithAvailability(record))
+        + ", last access "
+        + Instant.ofEpochMilli(record.lastAccessMs());
+  }
+
+  private static void appendLine(StringBuilder out, String format, Object... values) {
+    out.append(String.format(format, values).stripTrailing()).append('\n');
+  }
+}

@@ -1,0 +1,252 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.Sink;
+import io.ssyncd.cli.response.WriteResponse.ScopeReport;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.args.RecordKindLabels;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import io.ssyncd.session.Feed;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Formats the status table of farms, tables and maps in 80 columns: their record counts, and the
+ * state of reading and writing them locally. Rows with problems come first, followed by the
+ * largest.
+ */
+public final class FeedsText {
+  public static final String HEADING = "FARM, TABLE OR MAP";
+
+  private final StringBuilder out = new StringBuilder();
+  private final StatusResponse status;
+  private final Instant now;
+  private final int maxRows;
+
+  private FeedsText(StatusResponse status, Instant now, int maxRows) {
+    this.status = status;
+    this.now = now;
+    this.maxRows = maxRows;
+  }
+
+  static String format(StatusResponse status, Instant now, int maxRows, Verbosity verbosity) {
+    boolean verbose = verbosity == Verbosity.VERBOSE;
+    FeedsText text = new FeedsText(status, now, maxRows);
+    text.appendFeedTable(verbose);
+    if (verbose) {
+      text.appendLastWrites();
+    }
+    return text.out.toString();
+  }
+
+  /**
+   * One farm, table or map. {@code source} and {@code sink} are missing nodes if this member has no
+   * local status for it.
+   */
+  private record Row(String name, long records, SourceView source, Sink sink) {
+    boolean hasProblem() {
+      return !source.isAbsent() && source.started() && (!source.connected() || sink.hasLastError());
+    }
+  }
+
+  private void appendFeedTable(boolean verbose) {
+    List<Row> rows = buildRows();
+    if (rows.isEmpty()) {
+      return;
+    }
+    rows.sort(
+        Comparator.comparing(Row::hasProblem)
+            .reversed()
+            .thenComparing(Comparator.comparing(Row::records).reversed())
+            .thenComparing(Row::name));
+    List<Row> shown = rows.subList(0, Math.min(maxRows, rows.size()));
+    TextGrid grid = verbose ? detailTable(shown) : summaryTable(shown);
+    if (rows.size() > maxRows) {
+      grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
+    }
+    out.append('\n').append(grid);
+    appendUnreplicatedSessionNotes();
+  }
+
+  private static TextGrid summaryTable(List<Row> rows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn(HEADING, 38),
+            TextGrid.rightColumn("RECORDS", 10),
+            TextGrid.leftColumn("ON THIS HOST", 30));
+    rows.forEach(row -> grid.addRow(row.name(), row.records(), localState(row)));
+    return grid;
+  }
+
+  private static String localState(Row row) {
+    if (row.source().isAbsent()) {
+      return "";
+    }
+    if (!row.source().started()) {
+      return "replication stopped";
+    }
+    if (!row.source().connected()) {
+      return "NOT CONNECTED";
+    }
+    return row.sink().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
+  }
+
+  private TextGrid detailTable(List<Row> rows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn(HEADING, 26),
+            TextGrid.rightColumn("RECORDS", 8),
+            TextGrid.leftColumn("LINK", 4),
+            TextGrid.leftColumn("INGEST", 7),
+            TextGrid.leftColumn("SINK", 8),
+            TextGrid.rightColumn("EVENTS", 9),
+            TextGrid.rightColumn("LAST WRITE", 10));
+    for (Row row : rows) {
+      boolean hasSource = !row.source().isAbsent();
+      grid.addRow(
+          row.name(),
+          row.records(),
+          !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
+          !hasSource ? "" : ingestState(row.source()),
+          !hasSource ? "" : row.sink().state(),
+          hasSource ? MembersText.numberOrDash(row.source().events()) : "",
+          hasSource ? TimeText.formatAgo(row.sink().lastWrite(), now) : "");
+    }
+    return grid;
+  }
+
+  /** Returns whether a source covers all tables or maps of its kind. */
+  static boolean coversAll(ScopeView source) {
+    return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
+  }
+
+  /**
+   * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
+   * a source that covers a whole record kind.
+   */
+  static String label(ScopeView source) {
+    String kind = source.kind();
+    return coversAll(source)
+        ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
+        : ReplicationRates.kindAndScopeLabel(source);
+  }
+
+  private static String ingestState(SourceView source) {
+    if (source.ingesting()) {
+      return "yes";
+    }
+    return source.started() ? "no" : "stopped";
+  }
+
+  private List<Row> buildRows() {
+    Map<String, Long> held = new TreeMap<>();
+    Map<String, Map<String, Long>> sessions = status.recordCounts();
+    for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
+      for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
+        held.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
+      }
+    }
+    List<Row> rows = new ArrayList<>();
+    List<SourceView> sources = status.sources();
+    for (int i = 0; i < sources.size(); i++) {
+      SourceView source = sources.get(i);
+      String kind = source.kind();
+      String name = ReplicationRates.kindAndScopeLabel(source);
+      Long records = held.remove(name);
+      // One source can cover all tables or maps of its kind. A farm may have the same special name,
+      // so the kind is checked too.
+      boolean all = coversAll(source);
+      rows.add(
+          new Row(
+              label(source),
+              all ? total(sessions.getOrDefault(kind, Map.of())) : records == null ? 0 : records,
+              source,
+              status.sinkAt(i)));
+    }
+    held.forEach(
+        (name, records) -> rows.add(new Row(name, records, SourceView.absent(), Sink.absent())));
+    return rows;
+  }
+
+  private static long total(Map<String, Long> counts) {
+    long total = 0;
+    for (long count : counts.values()) {
+      total += count;
+    }
+    return total;
+  }
+
+  private void appendUnreplicatedSessionNotes() {
+    for (SourceView source : status.sources()) {
+      if (source.notAdopted() > 0) {
+        out.append(
+            WordWrapper.wrap(
+                "",
+                "  ",
+                ReplicationRates.kindAndScopeLabel(source)
+                    + ": "
+                    + source.notAdopted()
+                    + " sessions that were on this host before it became leader are not replicated"
+                    + " until their clients send another request."));
+      }
+    }
+  }
+
+  /**
+   * Appends the result of the last write to each farm, table or map, followed by any write errors.
+   */
+  private void appendLastWrites() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("LAST WRITE", 20),
+            TextGrid.leftColumn(HEADING, 18),
+            TextGrid.rightColumn("WRITTEN", 7),
+            TextGrid.rightColumn("PRESENT", 7),
+            TextGrid.rightColumn("REMOVED", 7),
+            TextGrid.rightColumn("REFUSED", 7),
+            TextGrid.rightColumn("MISMATCH", 8));
+    int rows = 0;
+    for (Sink sink : status.sinks()) {
+      for (ScopeReport report : sink.lastReport()) {
+        if (rows++ < maxRows) {
+          grid.addRow(
+              TimeText.formatTimestamp(sink.lastWrite()),
+              ReplicationRates.kindAndScopeLabel(report),
+              MembersText.numberOrDash(report.applied()),
+              MembersText.numberOrDash(report.unchanged()),
+              MembersText.numberOrDash(report.removed()),
+              MembersText.numberOrDash(report.refused()),
+              MembersText.numberOrDash(report.mismatched()));
+        }
+      }
+    }
+    if (rows > maxRows) {
+      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl status --all");
+    }
+    if (rows > 0) {
+      out.append('\n').append(grid);
+    }
+    for (Sink sink : status.sinks()) {
+      if (sink.hasLastError()) {
+        out.append(
+            WordWrapper.wrap(
+                "",
+                "  ",
+                "Writing "
+                    + label(sink)
+                    + " has failed since "
+                    + TimeText.formatTimestamp(sink.stateSince())
+                    + ": "
+                    + sink.lastError()));
+      }
+    }
+  }
+}

@@ -1,0 +1,189 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.response.FileSetVersionView;
+import io.ssyncd.cli.response.FilesDismissResponse;
+import io.ssyncd.cli.response.FilesDismissResponse.Dismissal;
+import io.ssyncd.cli.response.FilesHistoryResponse;
+import io.ssyncd.cli.response.FilesPublishResponse;
+import io.ssyncd.cli.response.FilesStatusResponse;
+import io.ssyncd.cli.response.FilesStatusResponse.FileSetStatus;
+import io.ssyncd.cli.response.FilesStatusResponse.MemberFiles;
+import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import java.time.Instant;
+
+/** Formats the results of the file set commands as text for an 80-column terminal. */
+public final class FileSetText {
+  private static final int MAX_ROWS = 40;
+
+  private FileSetText() {}
+
+  /** Formats the output of {@code ssyncdctl files status}. */
+  public static String formatStatus(FilesStatusResponse status, Instant now) {
+    StringBuilder out = new StringBuilder();
+    for (FileSetStatus set : status.sets()) {
+      out.append(out.length() == 0 ? "" : "\n");
+      out.append(WordWrapper.wrap("", "  ", headline(set)));
+      if (set.hasComing()) {
+        FileSetVersionView coming = set.coming();
+        out.append(
+            WordWrapper.wrap(
+                "  in progress: ",
+                "  ",
+                "version "
+                    + formatVersion(coming)
+                    + (isLive(coming) ? ", reloading" : ", being checked")));
+      }
+      out.append('\n').append(memberTable(set, now));
+      for (MemberFiles member : set.members()) {
+        if (!member.text().isEmpty()) {
+          out.append(
+              WordWrapper.wrap(
+                  "! " + ColumnText.abbreviateName(member.name()) + ": ", "  ", member.text()));
+        }
+      }
+    }
+    return out.length() == 0 ? "No file sets are configured.\n" : out.toString();
+  }
+
+  private static boolean isLive(FileSetVersionView version) {
+    return version.state().equals("live");
+  }
+
+  private static String headline(FileSetStatus set) {
+    String name = set.name() + ", " + set.path() + ": ";
+    if (!set.hasCurrent()) {
+      return name
+          + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
+          + set.name();
+    }
+    return name
+        + (set.equal() ? "all equal" : "NOT EQUAL")
+        + ", version "
+        + formatVersion(set.current());
+  }
+
+  private static String formatVersion(FileSetVersionView version) {
+    String note = version.note();
+    return version.number()
+        + " from "
+        + version.author()
+        + " at "
+        + TimeText.formatTimestamp(version.at())
+        + (note.isEmpty() ? "" : " (" + note + ")");
+  }
+
+  private static TextGrid memberTable(FileSetStatus set, Instant now) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 20),
+            TextGrid.leftColumn("EQUAL", 10),
+            TextGrid.rightColumn("VERSION", 12),
+            TextGrid.leftColumn("DIGEST", 12),
+            TextGrid.leftColumn("LAST SCAN", 12));
+    for (MemberFiles member : set.members()) {
+      boolean reachable = member.reachable();
+      grid.addRow(
+          member.name(),
+          !reachable ? "unknown" : member.equal() ? "yes" : "NO",
+          member.number() == 0 ? "-" : Long.toString(member.number()),
+          member.digest().replaceFirst("^(.{12}).*", "$1"),
+          TimeText.formatAgo(member.readAt(), now));
+    }
+    return grid;
+  }
+
+  /** Formats the result of {@code ssyncdctl files write} or {@code files restore}. */
+  public static String formatPublishResult(FilesPublishResponse result) {
+    String version = "version " + result.number() + " of " + result.set();
+    String why = result.why();
+    String because = why.isEmpty() ? "" : ": " + why.replaceFirst("\\.$", "");
+    return WordWrapper.wrap(
+        "",
+        "  ",
+        switch (result.result()) {
+          case "live" -> "Published: " + version + " is in use on all reachable members.";
+          case "unchanged" ->
+              "No changes: the files are equal to " + version + ", which is already in use.";
+          case "dry-run" ->
+              "Dry run: all reachable members would accept the files. Nothing has changed.";
+          case "last-known" -> "Restored " + version + " on this host only.";
+          case "back" ->
+              "ROLLED BACK"
+                  + because
+                  + (result.base() == 0
+                      ? ". No earlier version exists, so the new files stay in place. Each other"
+                          + " member has saved its previous files in .ssyncd/aside."
+                      : ". The members return to the previous version; check with ssyncdctl files"
+                          + " status. The rejected edits are kept as conflict copies.");
+          default -> "REFUSED" + because + ". No member's live files have changed.";
+        });
+  }
+
+  /** Formats the output of {@code ssyncdctl files dismiss}. */
+  public static String formatDismissResult(FilesDismissResponse result) {
+    StringBuilder out = new StringBuilder();
+    for (Dismissal member : result.members()) {
+      int count = member.copies();
+      String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
+      out.append(
+          WordWrapper.wrap(
+              "",
+              "  ",
+              member.hasError()
+                  ? copies + " NOT dismissed: " + member.error()
+                  : copies
+                      + " dismissed; the files stay in .ssyncd/aside until ssyncd deletes them as"
+                      + " the oldest copies"));
+    }
+    return out.isEmpty()
+        ? WordWrapper.wrap("", "  ", "No member reports conflict copies of " + result.set() + ".")
+        : out.toString();
+  }
+
+  /** Formats the output of {@code ssyncdctl files history}. */
+  public static String formatHistory(FilesHistoryResponse history) {
+    long current = history.current();
+    StringBuilder out = new StringBuilder();
+    int rows = 0;
+    for (FileSetVersionView version : history.versions()) {
+      if (rows++ < MAX_ROWS) {
+        String note = version.note();
+        String why = version.why();
+        out.append(
+            WordWrapper.wrap(
+                ColumnText.alignRight(version.numberText(), 10)
+                    + "  "
+                    + TimeText.formatTimestamp(version.at())
+                    + "  "
+                    + ColumnText.alignLeft(version.author(), 12)
+                    + " ",
+                " ".repeat(14),
+                formatOutcome(version, current)
+                    + (note.isEmpty() ? "" : "; " + note)
+                    + (why.isEmpty() ? "" : ": " + why)));
+      }
+    }
+    if (rows > MAX_ROWS) {
+      out.append("and ")
+          .append(rows - MAX_ROWS)
+          .append(" older versions; use -o json to list all\n");
+    }
+    return rows == 0 ? "No stored version of the file set was found.\n" : out.toString();
+  }
+
+  private static String formatOutcome(FileSetVersionView version, long current) {
+    if (version.number() == current) {
+      return "LIVE";
+    }
+    return switch (version.state()) {
+      case "staged" -> "being checked";
+      case "live" -> "being reloaded";
+      case "back" -> "rolled back";
+      case "dropped" -> version.why().isEmpty() ? "dry run" : "refused";
+      default -> "was live";
+    };
+  }
+}

@@ -1,0 +1,85 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.FilesDiffResponse;
+import io.ssyncd.cli.response.FilesDiffResponse.FileDiff;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Formats the result of {@code ssyncdctl files diff} like {@code diff -u}, and describes metadata
+ * differences in words.
+ */
+public final class FilesDiffText {
+  private FilesDiffText() {}
+
+  public static String format(FilesDiffResponse diff) {
+    if (!diff.hasWithheld()) {
+      return formatFiles(diff);
+    }
+    String withheld =
+        WordWrapper.wrap(
+            "",
+            "  ",
+            "These files were not compared, because this host cannot replicate them: "
+                + diff.withheld());
+    return diff.files().isEmpty() ? withheld : formatFiles(diff) + "\n" + withheld;
+  }
+
+  private static String formatFiles(FilesDiffResponse diff) {
+    String against = diff.against();
+    if (diff.files().isEmpty()) {
+      return "No differences"
+          + (against.isEmpty() ? "" : " from " + formatComparisonTarget(against))
+          + ".\n";
+    }
+    StringBuilder out = new StringBuilder();
+    out.append("- ")
+        .append(
+            against.isEmpty()
+                ? "(no version has been published)"
+                : formatComparisonTarget(against));
+    out.append("\n+ this host\n");
+    for (FileDiff file : diff.files()) {
+      out.append('\n').append(WordWrapper.wrap("", "  ", headline(file)));
+      for (String line : file.lines()) {
+        // Diff lines are neither wrapped nor truncated, so that they can be copied.
+        out.append(TerminalEscaper.escape(line.replace("\t", "    "))).append('\n');
+      }
+    }
+    if (diff.more() > 0) {
+      out.append("\nand ").append(diff.more()).append(" more files\n");
+    }
+    return out.toString();
+  }
+
+  private static String formatComparisonTarget(String against) {
+    return against.matches("\\d+") ? "version " + against : TerminalEscaper.escape(against);
+  }
+
+  private static String headline(FileDiff file) {
+    List<String> changes = new ArrayList<>();
+    for (String field : file.what()) {
+      changes.add(
+          field.equals("content")
+              ? field
+              : field + " " + file.before(field) + " -> " + file.after(field));
+    }
+    String hidden =
+        switch (file.hidden()) {
+          case "" -> "";
+          case "private" -> "; private file, content hidden (use --reveal as root)";
+          case "binary" -> "; binary file";
+          case "large" -> "; too large to show";
+          case "elsewhere" ->
+              "; content unavailable, because the other member has not published this file";
+          default -> "; content omitted, because the output limit was reached";
+        };
+    return file.path()
+        + ": "
+        + file.change()
+        + (changes.isEmpty() ? "" : ": " + String.join(", ", changes))
+        + hidden;
+  }
+}

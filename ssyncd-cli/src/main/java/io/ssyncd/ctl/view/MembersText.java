@@ -1,0 +1,63 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.ctl.terminal.TextGrid;
+import java.util.List;
+import java.util.OptionalDouble;
+import java.util.OptionalLong;
+
+/** Formats the member list as a text table that fits 80 columns. */
+public final class MembersText {
+  private MembersText() {}
+
+  /**
+   * Returns a table with each member's role, state, reachability, log position, clock offset and
+   * address.
+   */
+  public static String of(List<MemberView> members) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 12),
+            TextGrid.leftColumn("ROLE", 9),
+            TextGrid.leftColumn("STATE", 9),
+            TextGrid.leftColumn("UP", 3),
+            TextGrid.rightColumn("APPLIED", 8),
+            TextGrid.rightColumn("LAG", 5),
+            TextGrid.rightColumn("CLOCK", 6),
+            TextGrid.leftColumn("ADDRESS", 21));
+    for (MemberView member : members) {
+      grid.addRowWrappingLastCell(
+          member.name(),
+          role(member),
+          member.state(),
+          member.reachable() ? "yes" : "NO",
+          numberOrDash(member.appliedIndex()),
+          lagOrDash(member, member.lagEntries()),
+          member.reachable() ? formatClockOffset(member.clockOffsetMs()) : "-",
+          member.address());
+    }
+    return grid.toString();
+  }
+
+  static String role(MemberView member) {
+    return member.voter() ? member.role() : "joining";
+  }
+
+  /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */
+  private static String formatClockOffset(OptionalDouble ms) {
+    if (ms.isEmpty()) {
+      return "-";
+    }
+    long value = Math.round(ms.getAsDouble());
+    return Math.abs(value) < 1000 ? value + "ms" : Math.round(value / 1000.0) + "s";
+  }
+
+  /** Returns the member's replication lag, or a dash if the member is unreachable. */
+  static Object lagOrDash(MemberView member, OptionalLong lag) {
+    return member.reachable() ? numberOrDash(lag) : "-";
+  }
+
+  static Object numberOrDash(OptionalLong value) {
+    return value.isPresent() ? (Object) value.getAsLong() : "-";
+  }
+}

@@ -1,0 +1,64 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.TopResponse;
+import io.ssyncd.ctl.terminal.ColumnText;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Rates computed from two samples of {@code ssyncdctl top}. A counter that decreased, as after a
+ * daemon restart, gives a rate of zero.
+ *
+ * @param interval the time between the samples
+ * @param entries Raft log entries applied per second
+ * @param changes record changes per second
+ * @param events local events per second, keyed by record kind and farm or table name
+ */
+public record ReplicationRates(
+    Duration interval, double entries, double changes, Map<String, Double> events) {
+  public static ReplicationRates between(TopResponse before, TopResponse after) {
+    Duration interval = Duration.between(Instant.parse(before.at()), Instant.parse(after.at()));
+    double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
+    Map<String, Long> earlier = new HashMap<>();
+    before.feeds().forEach(feed -> earlier.put(kindAndScopeLabel(feed), feed.events().orElse(0)));
+    Map<String, Double> events = new HashMap<>();
+    for (SourceView feed : after.feeds()) {
+      long now = feed.events().orElse(0);
+      events.put(
+          kindAndScopeLabel(feed),
+          rate(earlier.getOrDefault(kindAndScopeLabel(feed), now), now, seconds));
+    }
+    return new ReplicationRates(
+        interval,
+        rate(before.appliedIndex(), after.appliedIndex(), seconds),
+        rate(before.changes(), after.changes(), seconds),
+        events);
+  }
+
+  /**
+   * Returns a label such as "http shop" from any JSON object with the fields {@code kind} and
+   * {@code scope}.
+   */
+  public static String kindAndScopeLabel(ScopeView feed) {
+    return feed.kind() + " " + feed.scope();
+  }
+
+  public double totalEventsPerSecond() {
+    return events.values().stream().mapToDouble(Double::doubleValue).sum();
+  }
+
+  private static double rate(long before, long after, double seconds) {
+    return Math.max(0, after - before) / seconds;
+  }
+
+  /** Formats a rate with one decimal place below 100, and rounded otherwise. */
+  static String formatRate(double rate) {
+    return rate < 100
+        ? String.format(java.util.Locale.ROOT, "%.1f", rate)
+        : ColumnText.formatNumber(Math.round(rate), 6);
+  }
+}

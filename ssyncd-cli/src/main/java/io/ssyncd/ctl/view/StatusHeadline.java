@@ -1,0 +1,115 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.ReadinessSummary;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.MemberView.Subject;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.node.MemberReadiness;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Builds the health summary at the top of the {@code ssyncdctl status} output. The summary's first
+ * word always matches the exit code.
+ */
+final class StatusHeadline {
+  /**
+   * The headline describes at most this many faulty members. The warnings below the headline name
+   * all of them.
+   */
+  private static final int MAX_MEMBERS = 3;
+
+  private StatusHeadline() {}
+
+  static String of(DaemonResponse answer) {
+    StatusResponse status = new StatusResponse(answer.result());
+    return switch (answer.exitCode()) {
+      case ExitCode.OK -> "HEALTHY: " + describeHealthy(status);
+      case ExitCode.NO_QUORUM -> "NO QUORUM: " + describeNoQuorum(status);
+      default -> "DEGRADED: " + describeDegraded(status);
+    };
+  }
+
+  private static String describeHealthy(StatusResponse status) {
+    if (StatusSummary.tolerableFailures(status) <= 0) {
+      return "Replication works, but the cluster is too small to survive the failure of any"
+          + " member.";
+    }
+    if (!ReadinessSummary.isReported(status)) {
+      return "Replication works. This daemon's release does not report readiness for a failover.";
+    }
+    if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
+      return "Replication works, but a failover would have known costs. They are listed"
+          + " below.";
+    }
+    return status.datasets().isEmpty()
+        ? "A failover now would lose nothing."
+        : "A failover now would lose no sessions. If the leader crashes, datasets lose the writes"
+            + " since their last replicated snapshot.";
+  }
+
+  private static String describeNoQuorum(StatusResponse status) {
+    if (status.members().isEmpty()) {
+      return "This member is not participating in its cluster. The warnings below give the reason.";
+    }
+    return "This member replicates no changes. "
+        + (StatusSummary.enoughVotersAreReachable(status)
+            ? "Enough voters respond, but this member has no working leader. If this persists,"
+                + " check that the other members can connect to this member's cluster port."
+            : "Too few voters are reachable to elect a leader.");
+  }
+
+  private static String describeDegraded(StatusResponse status) {
+    List<String> faults = new ArrayList<>();
+    List<String> ready = new ArrayList<>();
+    for (MemberView member : status.members()) {
+      String name = ColumnText.abbreviateName(member.name());
+      boolean leads = status.isLeader(member);
+      Optional<Subject> problem = ReadinessSummary.worstProblem(member);
+      if (!member.reachable()) {
+        faults.add(name + " is unreachable.");
+      } else if (ReadinessSummary.isInMaintenance(member)) {
+        faults.add(name + " is in maintenance mode.");
+      } else if (problem.isPresent()) {
+        faults.add(describeFault(name, leads, member.witness(), problem.get()));
+      } else if (!leads && ReadinessSummary.label(member).equals("ready")) {
+        ready.add(name);
+      }
+    }
+    List<String> sentences = new ArrayList<>(faults.stream().limit(MAX_MEMBERS).toList());
+    if (faults.isEmpty()) {
+      sentences.add("This member has warnings that need attention.");
+    }
+    if (StatusSummary.tolerableFailures(status) <= 0) {
+      sentences.add("The cluster may not survive another failure.");
+    } else if (!ready.isEmpty()) {
+      sentences.add("Ready to take over: " + StatusSummary.joinNames(ready) + ".");
+    }
+    sentences.add("See the warnings below.");
+    return String.join(" ", sentences);
+  }
+
+  private static String describeFault(
+      String name, boolean leads, boolean witness, Subject problem) {
+    String subject = problem.subject();
+    if (witness || subject.equals(MemberReadiness.CLUSTER)) {
+      return name + " reports a fault.";
+    }
+    if (!leads) {
+      return "A failover to " + name + " would " + ReadinessSummary.describeImpact(problem) + ".";
+    }
+    return "The leader "
+        + name
+        + switch (problem.impact()) {
+          case "delay" -> " is still catching up.";
+          case "outage" -> " is not ready to serve clients, so their requests may fail.";
+          case "not-replicated" -> " serves clients, but does not replicate all changes.";
+          default -> " is not ready and may " + ReadinessSummary.describeImpact(problem) + ".";
+        };
+  }
+}

@@ -1,0 +1,260 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.ReadinessSummary;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.Keepalived;
+import io.ssyncd.cli.response.StatusResponse.StandbySync;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/**
+ * Formats the output of {@code ssyncdctl status} for 80 columns: first the summary, then the
+ * details.
+ */
+public final class StatusText {
+  /** The track file value that ssyncd writes to force keepalived into the FAULT state. */
+  private static final int TRACK_FAULT = -254;
+
+  private static final int ADDRESS_WIDTH = 30;
+
+  private final StringBuilder out = new StringBuilder();
+  private final StatusResponse status;
+  private final Instant now;
+  private final int maxRows;
+
+  private StatusText(StatusResponse status, Instant now, int maxRows) {
+    this.status = status;
+    this.now = now;
+    this.maxRows = maxRows;
+  }
+
+  /**
+   * Renders the daemon's response.
+   *
+   * @param maxRows the maximum number of rows in a table
+   */
+  public static String of(DaemonResponse answer, Instant now, int maxRows, Verbosity verbosity) {
+    boolean verbose = verbosity == Verbosity.VERBOSE;
+    StatusResponse status = new StatusResponse(answer.result());
+    StatusText text = new StatusText(status, now, maxRows);
+    text.out.append(WordWrapper.wrap("", "  ", StatusHeadline.of(answer))).append('\n');
+    text.appendSummary();
+    if (verbose) {
+      text.appendInternals();
+    }
+    if (!status.members().isEmpty()) {
+      text.appendMemberTable();
+      if (verbose) {
+        text.appendLogPositionTable();
+      }
+    }
+    text.out.append(FeedsText.format(status, now, maxRows, verbosity));
+    text.appendStandbySync(verbose);
+    text.appendFailoverCosts();
+    text.out.append(WarningsText.of(status.warnings()));
+    return text.out.toString();
+  }
+
+  private void appendSummary() {
+    appendLabeledLine("Member  ", ColumnText.abbreviate(status.node(), 24) + " (this host)");
+    appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
+    appendVipHolder(status.keepalived());
+    appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
+    appendLabeledLine("Records ", StatusSummary.describeSync(status, ColumnText::abbreviateName));
+    if (!status.files().isEmpty()) {
+      appendLabeledLine(
+          "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
+    }
+    status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
+    if (!status.awaited().isEmpty()) {
+      appendLabeledLine(
+          "Upgrade ", StatusSummary.describeUpgrade(status, ColumnText::abbreviateName));
+    }
+  }
+
+  private void appendInternals() {
+    appendLabeledLine("State   ", status.role() + ", " + status.state() + formatStateAge());
+    appendLabeledLine(
+        "Raft    ",
+        "term "
+            + status.term()
+            + ", epoch "
+            + status.epoch()
+            + ", commit index "
+            + status.commitIndex()
+            + ", applied index "
+            + status.appliedIndex());
+    Keepalived keepalived = status.keepalived();
+    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
+      appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
+    }
+    if (keepalived.hasTrack()) {
+      appendLabeledLine("Track   ", keepalived.track() + ": " + keepalived.trackWhy());
+    }
+  }
+
+  private String formatStateAge() {
+    String since = status.stateSince();
+    try {
+      Duration age = Duration.between(Instant.parse(since), now);
+      return " since "
+          + TimeText.formatTimestamp(since)
+          + " ("
+          + TimeText.formatDuration(age)
+          + ")";
+    } catch (DateTimeParseException none) {
+      return "";
+    }
+  }
+
+  private void appendLabeledLine(String label, String text) {
+    out.append(WordWrapper.wrap(label + " ", " ".repeat(9), text));
+  }
+
+  /**
+   * Appends the line that names the VIP holder. The line is omitted if no member is known to
+   * monitor a VIP.
+   */
+  private void appendVipHolder(Keepalived keepalived) {
+    String local = keepalived.vip();
+    List<String> holders = new ArrayList<>();
+    for (MemberView member : status.members()) {
+      boolean holds =
+          isSelf(member) ? local.equals("here") : member.reachable() && member.holdsVip();
+      if (holds) {
+        holders.add(ColumnText.abbreviateName(member.name()));
+      }
+    }
+    if (!holders.isEmpty()) {
+      appendLabeledLine(
+          "VIP     ",
+          "on " + StatusSummary.joinNames(holders) + describeKeepalivedFault(keepalived));
+    } else if (!local.equals("unwatched")) {
+      String where =
+          switch (local) {
+            case "here" -> "on this host";
+            case "elsewhere" -> "not on this host";
+            default -> "holder unknown";
+          };
+      appendLabeledLine("VIP     ", where + describeKeepalivedFault(keepalived));
+    }
+  }
+
+  /**
+   * Describes why keepalived is in the FAULT state, or returns an empty string. With {@code gate =
+   * strict}, ssyncd deliberately keeps standbys in FAULT, which is not reported as an error.
+   */
+  private static String describeKeepalivedFault(Keepalived keepalived) {
+    if (keepalived.track() <= TRACK_FAULT) {
+      return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy();
+    }
+    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
+      if (each.getValue().equals("FAULT")) {
+        return "; keepalived on this host reports FAULT for " + each.getKey();
+      }
+    }
+    return "";
+  }
+
+  private boolean isSelf(MemberView member) {
+    return member.name().equals(status.node());
+  }
+
+  private void appendMemberTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 14),
+            TextGrid.leftColumn("ROLE", 9),
+            TextGrid.leftColumn("READINESS", 11),
+            TextGrid.leftColumn("LAST CONTACT", 12),
+            TextGrid.leftColumn("ADDRESS", ADDRESS_WIDTH));
+    int rows = 0;
+    for (MemberView member : status.members()) {
+      if (rows++ < maxRows) {
+        grid.addRowWrappingLastCell(
+            member.name(),
+            MembersText.role(member),
+            ReadinessSummary.label(member),
+            lastContact(member),
+            member.address());
+      }
+    }
+    if (rows > maxRows) {
+      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl members");
+    }
+    out.append('\n').append(grid);
+  }
+
+  private String lastContact(MemberView member) {
+    if (isSelf(member)) {
+      return "(this host)";
+    }
+    OptionalLong ms = member.lastContactMs();
+    return ms.isPresent() ? TimeText.formatAgo(Duration.ofMillis(ms.getAsLong())) : "-";
+  }
+
+  private void appendLogPositionTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 14),
+            TextGrid.leftColumn("STATE", 9),
+            TextGrid.rightColumn("APPLIED INDEX", 14),
+            TextGrid.rightColumn("LAG ENTRIES", 12),
+            TextGrid.rightColumn("LAG MS", 8));
+    int rows = 0;
+    for (MemberView member : status.members()) {
+      if (rows++ < maxRows) {
+        grid.addRow(
+            member.name(),
+            member.state(),
+            MembersText.numberOrDash(member.appliedIndex()),
+            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagMs()));
+      }
+    }
+    out.append('\n').append(grid);
+  }
+
+  /**
+   * Appends a line for each farm or table whose standby sync (writing replicated records to the
+   * local proxy or kernel) is paused. In verbose mode, appends the lag of all of them.
+   */
+  private void appendStandbySync(boolean verbose) {
+    for (StandbySync sink : status.standbySyncs()) {
+      boolean paused = sink.isPaused();
+      String lag = sink.lagEntries() + " log entries behind";
+      String text =
+          "Standby sync of "
+              + FeedsText.label(sink)
+              + " is "
+              + (paused
+                  ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.pauseReason()
+                  : lag + ".");
+      if (paused || verbose) {
+        out.append(WordWrapper.wrap("", "  ", text));
+      }
+    }
+  }
+
+  private void appendFailoverCosts() {
+    List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
+    costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.wrap("", "  ", cost)));
+    if (costs.size() > maxRows) {
+      out.append("and ")
+          .append(costs.size() - maxRows)
+          .append(" more; see ssyncdctl status --all\n");
+    }
+  }
+}

@@ -1,0 +1,247 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.ScopeCount;
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.TopResponse;
+import io.ssyncd.cli.response.TopResponse.BackendCount;
+import io.ssyncd.cli.response.TopResponse.LeaderChange;
+import io.ssyncd.cli.response.WarningView;
+import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Formats one screen of {@code ssyncdctl top} for 80 columns. The largest farms and backends come
+ * first, and rows that do not fit are replaced by a count.
+ */
+public final class TopText {
+  private static final int MAX_MEMBERS = 5;
+  private static final int MAX_FAILOVERS = 3;
+  private static final int MIN_ROWS = 2;
+
+  private final TopResponse top;
+  private final ReplicationRates rates;
+  private final StringBuilder out = new StringBuilder();
+
+  private TopText(TopResponse top, ReplicationRates rates) {
+    this.top = top;
+    this.rates = rates;
+  }
+
+  /**
+   * Formats one report.
+   *
+   * @param lines the maximum number of lines; a limit below 20 may be exceeded
+   */
+  public static String of(TopResponse top, ReplicationRates rates, int lines) {
+    TopText text = new TopText(top, rates);
+    text.appendHeader();
+    text.appendMemberTable();
+    String failovers = text.formatLeaderChanges();
+    int left = lines - text.usedLineCount() - (int) failovers.lines().count() - 2;
+    List<Row> feeds = text.feedsSortedByRecordCount();
+    int backends = top.backends().size();
+    int half = Math.max(MIN_ROWS, left / 2 - 2);
+    int ofFeeds = Math.min(feeds.size(), Math.max(half, left - backends - 4));
+    text.appendFeedTable(feeds, ofFeeds);
+    text.appendBackendTable(
+        Math.max(MIN_ROWS, lines - text.usedLineCount() - (int) failovers.lines().count() - 4));
+    text.out.append(failovers);
+    return text.out.toString();
+  }
+
+  private int usedLineCount() {
+    return (int) out.chars().filter(c -> c == '\n').count();
+  }
+
+  private void appendLine(String text) {
+    out.append(ColumnText.abbreviate(text, ColumnText.MAX_LINE_WIDTH)).append('\n');
+  }
+
+  private void appendHeader() {
+    appendLine(
+        "ssyncd "
+            + ColumnText.abbreviate(top.node(), 20)
+            + "  "
+            + TimeText.formatTimestamp(top.at())
+            + "  "
+            + top.state()
+            + ", term "
+            + top.term());
+    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateName));
+    appendLine("Quorum " + StatusSummary.describeQuorum(top));
+    appendLine(
+        "Per second: "
+            + ReplicationRates.formatRate(rates.entries())
+            + " log entries, "
+            + ReplicationRates.formatRate(rates.changes())
+            + " record changes, "
+            + ReplicationRates.formatRate(rates.totalEventsPerSecond())
+            + " local events");
+    List<WarningView> warnings = top.warnings();
+    if (!warnings.isEmpty()) {
+      List<String> codes = new ArrayList<>();
+      warnings.forEach(warning -> codes.add(warning.code()));
+      appendLine("Warnings: " + StatusSummary.joinNames(codes.stream().distinct().toList()));
+    }
+  }
+
+  private void appendMemberTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("MEMBER", 24),
+            TextGrid.leftColumn("ROLE", 9),
+            TextGrid.leftColumn("STATE", 9),
+            TextGrid.leftColumn("UP", 3),
+            TextGrid.rightColumn("APPLIED", 12),
+            TextGrid.rightColumn("LAG", 8),
+            TextGrid.rightColumn("LAG MS", 8));
+    int rows = 0;
+    for (MemberView member : top.members()) {
+      if (rows++ < MAX_MEMBERS) {
+        grid.addRow(
+            member.name(),
+            MembersText.role(member),
+            member.state(),
+            member.reachable() ? "yes" : "NO",
+            MembersText.numberOrDash(member.appliedIndex()),
+            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagMs()));
+      }
+    }
+    if (rows > MAX_MEMBERS) {
+      grid.addLine("and " + (rows - MAX_MEMBERS) + " more");
+    }
+    out.append(grid);
+  }
+
+  /** A row of the table of farms, tables and maps. The source may be absent. */
+  private record Row(ScopeView scope, long records, SourceView source) {}
+
+  private List<Row> feedsSortedByRecordCount() {
+    Map<String, SourceView> feeds = new HashMap<>();
+    top.feeds().forEach(feed -> feeds.put(ReplicationRates.kindAndScopeLabel(feed), feed));
+    List<Row> all = new ArrayList<>();
+    for (ScopeCount scope : top.scopes()) {
+      SourceView feed = feeds.remove(ReplicationRates.kindAndScopeLabel(scope));
+      all.add(new Row(scope, scope.records(), feed == null ? SourceView.absent() : feed));
+    }
+    for (SourceView feed : feeds.values()) {
+      all.add(new Row(feed, FeedsText.coversAll(feed) ? totalRecordsOfKind(feed.kind()) : 0, feed));
+    }
+    all.sort(
+        Comparator.comparing((Row row) -> -row.records())
+            .thenComparing(row -> ReplicationRates.kindAndScopeLabel(row.scope())));
+    return all;
+  }
+
+  private long totalRecordsOfKind(String kind) {
+    long total = 0;
+    for (ScopeCount scope : top.scopes()) {
+      total += scope.kind().equals(kind) ? scope.records() : 0;
+    }
+    return total;
+  }
+
+  /**
+   * Returns the column heading, which depends on whether the rows hold backend addresses (farms),
+   * packet marks (nftables maps) or both.
+   */
+  private static String targetHeading(List<BackendCount> backends) {
+    long marks = backends.stream().filter(backend -> backend.data().startsWith("0x")).count();
+    return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
+  }
+
+  private void appendFeedTable(List<Row> feeds, int maxRows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn(FeedsText.HEADING, 40),
+            TextGrid.rightColumn("RECORDS", 10),
+            TextGrid.leftColumn("LINK", 6),
+            TextGrid.leftColumn("INGEST", 7),
+            TextGrid.rightColumn("EVENTS/S", 12));
+    for (Row row : feeds.subList(0, Math.min(maxRows, feeds.size()))) {
+      SourceView feed = row.source();
+      boolean fed = feed.hasConnected();
+      grid.addRow(
+          FeedsText.label(row.scope()),
+          row.records(),
+          !fed ? "" : feed.connected() ? "up" : "DOWN",
+          !fed ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
+          fed
+              ? ReplicationRates.formatRate(
+                  rates.events().getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
+              : "");
+    }
+    out.append(grid);
+    appendOmittedCount(feeds.size() - maxRows);
+  }
+
+  private void appendBackendTable(int maxRows) {
+    List<BackendCount> backends = top.backends();
+    if (backends.isEmpty()) {
+      return;
+    }
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftColumn("FARM OR MAP", 23),
+            TextGrid.leftColumn("PORT", 5),
+            TextGrid.leftColumn("SERVICE", 16),
+            TextGrid.leftColumn(targetHeading(backends), 24),
+            TextGrid.rightColumn("RECORDS", 8));
+    int rows = 0;
+    for (BackendCount backend : backends) {
+      if (rows++ < maxRows) {
+        grid.addRow(
+            backend.scope(),
+            backend.hasPort() ? Long.toString(backend.port()) : "-",
+            !backend.hasService()
+                ? ""
+                : SessionLocationText.hasLocalService(backend)
+                    ? SessionLocationText.serviceLabel(backend)
+                    : "not on this host",
+            SessionLocationText.backendLabel(backend),
+            backend.sessions());
+      }
+    }
+    out.append(grid);
+    appendOmittedCount(rows - maxRows + top.moreBackends());
+  }
+
+  private void appendOmittedCount(long count) {
+    if (count > 0) {
+      out.append("and ").append(count).append(" more\n");
+    }
+  }
+
+  private String formatLeaderChanges() {
+    StringBuilder text = new StringBuilder();
+    int rows = 0;
+    for (LeaderChange change : top.failovers()) {
+      if (rows++ < MAX_FAILOVERS) {
+        text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
+        text.append(ColumnText.abbreviate(formatLeaderChange(change), ColumnText.MAX_LINE_WIDTH))
+            .append('\n');
+      }
+    }
+    return text.toString();
+  }
+
+  private static String formatLeaderChange(LeaderChange change) {
+    String from = change.hasFrom() ? change.from() + " -> " : "";
+    return TimeText.formatTimestamp(change.at())
+        + "  "
+        + ColumnText.abbreviate(from + change.to(), 24)
+        + (change.leaderlessMs() > 0 ? ", no leader for " + change.leaderlessMs() + " ms" : "")
+        + (change.hasIngestingMs() ? ", ready after " + change.ingestingMs() + " ms" : "");
+  }
+}

@@ -1,0 +1,65 @@
+package io.ssyncd.daemon.control.api;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import java.io.IOException;
+import java.io.InputStream;
+
+/** The channel through which a control handler responds to one request. Not thread-safe. */
+public interface ControlResponse {
+  /** Returns the bytes that the client sends after the request line. Reads may block. */
+  default InputStream requestBody() {
+    throw new UnsupportedOperationException("this control request has no body");
+  }
+
+  /**
+   * Returns the client's identity and permissions, or {@link ControlClientCredentials#ANONYMOUS} if
+   * they are unknown.
+   */
+  default ControlClientCredentials clientCredentials() throws IOException {
+    return ControlClientCredentials.ANONYMOUS;
+  }
+
+  /**
+   * Marks this response as a stream that runs until the client disconnects, which allows eviction
+   * at the connection limit.
+   *
+   * @param onEviction called once, on another thread, when a newer client needs the connection
+   *     slot; must make the response finish
+   */
+  default void markLongLived(Runnable onEviction) {}
+
+  /**
+   * Sends one item of a streamed response, such as a session. Items are buffered until {@link
+   * #flush}.
+   */
+  void sendItem(JsonNode item) throws IOException;
+
+  /**
+   * Sends a progress message immediately. Long operations should repeat the message even if it is
+   * unchanged, so that the client does not time out.
+   */
+  default void sendProgress(String text) throws IOException {
+    sendItem(JsonNodeFactory.instance.objectNode().put("step", text));
+    flush();
+  }
+
+  /** Sends all buffered items to the client. */
+  void flush() throws IOException;
+
+  /**
+   * Returns whether the client has sent bytes after its request, which asks the handler to stop
+   * streaming and send the result. Consumes such bytes from the socket without blocking.
+   *
+   * @throws IOException if the connection is broken
+   */
+  default boolean isStopRequested() throws IOException {
+    return false;
+  }
+
+  /** Completes the response with a result and the client's exit code. */
+  void sendResult(int exit, JsonNode result) throws IOException;
+
+  /** Completes the response with an error message and the client's exit code. */
+  void sendError(int exit, String error) throws IOException;
+}

@@ -1,0 +1,44 @@
+package io.ssyncd.daemon.control.api;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The commands, metrics and status of an optional service, such as file sets or datasets. Used
+ * after the member has started.
+ */
+public interface OptionalService extends StatusPart, AutoCloseable {
+  /** Returns the service's control socket handlers, keyed by command name. */
+  Map<String, ControlHandler> controlHandlers();
+
+  /** Returns the service's Prometheus collector. */
+  MultiCollector metricsCollector();
+
+  /** Returns the name of the JSON status field that holds {@link #statusJson}. */
+  String statusFieldName();
+
+  /**
+   * Returns the service's status. The result appears on the public status page, so it must contain
+   * no sensitive data.
+   */
+  JsonNode statusJson();
+
+  /** Returns the extra time that this service may add to a leadership transfer or a shutdown. */
+  default Duration extraHandoverTime() {
+    return Duration.ZERO;
+  }
+
+  @Override
+  default List<NodeStatus.QueueStatus> queues() {
+    return List.of();
+  }
+
+  /** Releases the service's resources. Called after the member has been closed. */
+  @Override
+  void close();
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.daemon.control.api;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.Fields;
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.KeyName;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Converts records and their keys to JSON, preferring the local proxy's names for services and
+ * backends. Secret keys are not hidden here; {@link SecretRedactor} does that. The {@code name}
+ * field holds an alias that is safe to show in place of a secret key.
+ *
+ * @param localView maps replicated records to the local proxy's services and backends
+ */
+public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords localView) {
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  public static RecordJsonConverter forNode(SyncNode node) {
+    return new RecordJsonConverter(new ConfiguredRecordKinds(node.kinds()), node.known());
+  }
+
+  public ObjectNode recordToJson(SessionRecord record) {
+    return keyToJson(record.key()).setAll(valuesToJson(record));
+  }
+
+  /** Returns the record's value fields as JSON, without the key. */
+  ObjectNode valuesToJson(SessionRecord record) {
+    EndpointFactory kind = kinds.factoryFor(record.key().kind());
+    ObjectNode item = putFields(backendFields(record), JSON.objectNode());
+    return kind == null ? item : putFields(kind.valuesOf(record), item);
+  }
+
+  /** Returns the record's kind, location and key as JSON. */
+  ObjectNode keyToJson(SessionKey key) {
+    ObjectNode item = JSON.objectNode().put("kind", key.kind().word());
+    putFields(serviceFields(key), item.put("scope", key.scopeName()));
+    putFields(identityFields(key), item);
+    return item.has("key") ? item.put("name", keyAlias(key)) : item;
+  }
+
+  /**
+   * Returns the fields that identify a record within its farm, table or map. They may contain a
+   * secret session key.
+   */
+  public Fields identityFields(SessionKey key) {
+    EndpointFactory kind = kinds.factoryFor(key.kind());
+    return kind == null ? Fields.NONE : kind.identityOf(key);
+  }
+
+  /**
+   * Returns the alias that reports show in place of a session key. The alias is the same whether
+   * the record identifies its service by label or by position.
+   */
+  public String keyAlias(SessionKey key) {
+    return KeyName.of(localView.here(key).orElse(key));
+  }
+
+  /**
+   * Returns the fields that identify the record's listener and service, as the local proxy knows
+   * them if possible.
+   */
+  public Fields serviceFields(SessionKey key) {
+    Fields localFields = localView.part(key);
+    return localFields.isEmpty() ? storedServiceFields(key) : localFields;
+  }
+
+  /**
+   * Returns the listener and service fields as stored in the replicated state. Records with equal
+   * fields belong to the same service.
+   */
+  public Fields storedServiceFields(SessionKey key) {
+    EndpointFactory kind = kinds.factoryFor(key.kind());
+    return kind == null ? Fields.NONE : kind.partOf(key);
+  }
+
+  /**
+   * Returns the fields that identify the record's backend, as the local proxy knows them if
+   * possible.
+   */
+  public Fields backendFields(SessionRecord record) {
+    Fields localFields = localView.target(record);
+    return localFields.isEmpty() ? storedBackendFields(record) : localFields;
+  }
+
+  /** Returns the backend fields as stored in the replicated state. */
+  public Fields storedBackendFields(SessionRecord record) {
+    EndpointFactory kind = kinds.factoryFor(record.key().kind());
+    return kind == null ? Fields.NONE : kind.targetOf(record);
+  }
+
+  public static ObjectNode putFields(Fields fields, ObjectNode item) {
+    fields.forEach((name, value) -> putFields(name, value, item));
+    return item;
+  }
+
+  private static void putFields(String name, @Nullable Object value, ObjectNode item) {
+    if (value instanceof Number number) {
+      item.put(name, number.longValue());
+    } else if (value instanceof Boolean is) {
+      item.put(name, is);
+    } else if (value instanceof long[] numbers) {
+      ArrayNode array = item.putArray(name);
+      for (long number : numbers) {
+        array.add(number);
+      }
+    } else {
+      item.put(name, value == null ? null : value.toString());
+    }
+  }
+}

@@ -1,0 +1,203 @@
+package io.ssyncd.daemon.control.api;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.node.Fields;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.KeyName;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Hides secret session keys from the client of one control request. A key is secret if its Pound
+ * service identifies clients by password, or if this host does not know the service's session type.
+ * Handlers must use this class to show, compare or sort keys.
+ *
+ * <ul>
+ *   <li>A secret key is output as null, unless an authorized client sends {@code "reveal":true}.
+ *       The {@code name} field still identifies the session.
+ *   <li>For an unauthorized client, a secret key never matches a search text.
+ * </ul>
+ */
+public final class SecretRedactor {
+  private static final Logger log = LoggerFactory.getLogger(SecretRedactor.class);
+
+  private final Predicate<SessionKey> secret;
+  private final RecordJsonConverter json;
+  private final boolean maySeeSecrets;
+  private final boolean reveal;
+  private volatile boolean skipped;
+
+  /**
+   * Creates a redactor.
+   *
+   * @param secret tests whether a session key is secret
+   * @param json converts records to JSON without redaction
+   * @param maySeeSecrets whether the client is authorized to see secret keys
+   * @param reveal whether to include secret keys in the output
+   */
+  public SecretRedactor(
+      Predicate<SessionKey> secret,
+      RecordJsonConverter json,
+      boolean maySeeSecrets,
+      boolean reveal) {
+    this.secret = secret;
+    this.json = json;
+    this.maySeeSecrets = maySeeSecrets;
+    this.reveal = reveal;
+  }
+
+  /** Creates a redactor with the permissions of the client that sent the request. */
+  public static SecretRedactor forRequest(SyncNode node, ObjectNode request, ControlResponse reply)
+      throws IOException, NotPermittedException {
+    return forRequest(
+        node::isSecret, RecordJsonConverter.forNode(node), request, reply.clientCredentials());
+  }
+
+  /**
+   * Creates a redactor for a client, and logs any attempt to reveal secret keys.
+   *
+   * @throws NotPermittedException if an unauthorized client asks to reveal secret keys
+   */
+  static SecretRedactor forRequest(
+      Predicate<SessionKey> secret,
+      RecordJsonConverter json,
+      ObjectNode request,
+      ControlClientCredentials access)
+      throws NotPermittedException {
+    boolean reveal = request.path("reveal").asBoolean();
+    if (reveal) {
+      String verb = UntrustedText.quote(request.path("verb").asText());
+      String user = UntrustedText.quote(access.user());
+      if (!access.canSeeSecrets()) {
+        log.warn("Refused to reveal secret session keys to user {} (command {}).", user, verb);
+        throw new NotPermittedException(
+            "user "
+                + access.user()
+                + " may not reveal secret session keys; only "
+                + ControlClientCredentials.SECRET_READERS_TEXT
+                + " may");
+      }
+      log.info("Revealed secret session keys to user {} (command {}).", user, verb);
+    }
+    return new SecretRedactor(secret, json, access.canSeeSecrets(), reveal);
+  }
+
+  /** Returns a view that never shows secret keys, even to a caller who may see them. */
+  static SecretRedactor withoutRevealing(
+      Predicate<SessionKey> secret, RecordJsonConverter json, ControlClientCredentials access) {
+    return new SecretRedactor(secret, json, access.canSeeSecrets(), /* reveal= */ false);
+  }
+
+  /** Returns the record as JSON, with a hidden session key replaced by null. */
+  public ObjectNode recordToJson(SessionRecord record) {
+    return redactKey(record.key(), json.recordToJson(record));
+  }
+
+  /** Returns the record's location and key as JSON, with a hidden session key replaced by null. */
+  public ObjectNode keyToJson(SessionKey key) {
+    return redactKey(key, json.keyToJson(key));
+  }
+
+  /** Returns the record's value fields as JSON, without the key. */
+  public ObjectNode valuesToJson(SessionRecord record) {
+    return json.valuesToJson(record);
+  }
+
+  private ObjectNode redactKey(SessionKey key, ObjectNode item) {
+    if (item.has("key") && isHiddenInOutput(key)) {
+      item.putNull("key");
+    }
+    return item;
+  }
+
+  /** Returns whether the key is secret and the request did not ask to reveal secrets. */
+  public boolean isHiddenInOutput(SessionKey key) {
+    return !reveal && secret.test(key);
+  }
+
+  /**
+   * Returns whether the key is secret and the client is not authorized to learn it, even
+   * indirectly.
+   */
+  public boolean isForbiddenToClient(SessionKey key) {
+    return !maySeeSecrets && secret.test(key);
+  }
+
+  /**
+   * Returns the JSON converter that does not hide secrets. The caller must not leak secret keys to
+   * the client.
+   */
+  public RecordJsonConverter unredactedJson() {
+    return json;
+  }
+
+  /**
+   * Returns whether a session matches a search. A secret key never matches for an unauthorized
+   * client.
+   *
+   * @param equal whether the search text equals the session key
+   */
+  public boolean filterKeyMatch(SessionKey key, boolean equal) {
+    // The skipped flag must not depend on whether the key matched, or the flag would confirm a
+    // guessed key.
+    if ((equal || !skipped) && isForbiddenToClient(key)) {
+      skipped = true;
+      return false;
+    }
+    return equal;
+  }
+
+  /** Returns whether a search skipped secret keys because the client lacks permission. */
+  public boolean hasSkippedSecrets() {
+    return skipped;
+  }
+
+  /** Adds {@code secretsSkipped} to the response if a search skipped secret keys. */
+  public ObjectNode markIfSecretsSkipped(ObjectNode answer) {
+    return skipped ? answer.put("secretsSkipped", true) : answer;
+  }
+
+  /**
+   * Returns the function that formats state digests for this client. A digest could confirm a
+   * guessed key, so an unauthorized client gets an opaque alias if secret keys exist. Aliases are
+   * stable until the daemon restarts.
+   */
+  public UnaryOperator<String> digestFormatter(TableView table) {
+    return hasKeysForbiddenToClient(table)
+        ? digest -> KeyName.of(Bytes.utf8(digest))
+        : digest -> digest;
+  }
+
+  /** Returns whether the replicated state contains secret keys that this client may not learn. */
+  boolean hasKeysForbiddenToClient(TableView table) {
+    return !maySeeSecrets
+        && table.counts().keySet().stream().anyMatch(scope -> isForbiddenToClient(scope, table));
+  }
+
+  /**
+   * Checks only one key per Pound service, because all sessions of a service have the same session
+   * type.
+   */
+  private boolean isForbiddenToClient(Scope scope, TableView table) {
+    Set<Fields> parts = new HashSet<>();
+    Collection<SessionRecord> some =
+        scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
+    for (SessionRecord record : some) {
+      if (parts.add(json.storedServiceFields(record.key())) && isForbiddenToClient(record.key())) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

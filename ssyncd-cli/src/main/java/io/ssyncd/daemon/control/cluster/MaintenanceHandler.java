@@ -1,0 +1,73 @@
+package io.ssyncd.daemon.control.cluster;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import java.io.IOException;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Handles the {@code maintenance} request. Entering maintenance mode first waits until another
+ * member serves.
+ */
+public final class MaintenanceHandler implements ControlHandler {
+  private final SyncNode node;
+  private final Duration extraHandoverTime;
+
+  public MaintenanceHandler(SyncNode node, Duration extraHandoverTime) {
+    this.node = node;
+    this.extraHandoverTime = extraHandoverTime;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    String to = request.path("to").asText();
+    if (!to.equals("on") && !to.equals("off")) {
+      throw new IllegalArgumentException("specify on or off for maintenance mode");
+    }
+    boolean maintenanceOn = to.equals("on");
+    String successor = null;
+    String forced = null;
+    if (maintenanceOn && !node.isOutOfService()) {
+      PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
+      try {
+        successor = handOver.handOverAndAwaitSuccessor(reply);
+        forced = handOver.overriddenSafetyCheck();
+      } catch (LogUnavailableException e) {
+        if (!request.path("force").asBoolean()) {
+          throw e;
+        }
+        forced = e.getMessage();
+      }
+    }
+    saveMaintenanceMode(maintenanceOn);
+    reply.sendResult(ExitCode.OK, result(maintenanceOn, successor, forced));
+  }
+
+  private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {
+    try {
+      node.takeOutOfService(maintenanceOn);
+    } catch (IOException e) {
+      throw new LogUnavailableException(
+          "cannot save the maintenance mode setting to disk: " + ErrorText.of(e), e);
+    }
+  }
+
+  private static ObjectNode result(
+      boolean maintenanceOn, @Nullable String successor, @Nullable String forced) {
+    return JsonNodeFactory.instance
+        .objectNode()
+        .put("version", 1)
+        .put("outOfService", maintenanceOn)
+        .put("successor", successor)
+        .put("forced", forced);
+  }
+}

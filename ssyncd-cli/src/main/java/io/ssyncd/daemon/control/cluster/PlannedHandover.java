@@ -1,0 +1,165 @@
+package io.ssyncd.daemon.control.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.NodeStatus.MemberStatus;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.TransferCheck;
+import io.ssyncd.node.UnknownFarmException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Performs a planned leadership transfer (Ongaro's dissertation, section 3.10). Waits until the
+ * target is ready, transfers leadership, and optionally waits until the new leader serves. Each
+ * step is streamed to the control client.
+ */
+final class PlannedHandover {
+  private static final int DEFAULT_TIMEOUT_SECONDS = 60;
+  private static final int MAX_SECONDS = 3600;
+  private static final Duration PROGRESS_REPEAT_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+
+  private final SyncNode node;
+  private final Duration extraHandoverTime;
+  private final int timeoutSeconds;
+  private final boolean force;
+  private @Nullable String overruled;
+  private String lastStep = "";
+  private long lastStepNanos;
+
+  /**
+   * Reads the handover options from a request.
+   *
+   * @param extraHandoverTime the extra time that services such as datasets need for a handover
+   * @param request may contain {@code force} and {@code timeoutSeconds}, which applies to each wait
+   *     separately
+   */
+  PlannedHandover(SyncNode node, Duration extraHandoverTime, ObjectNode request) {
+    this.node = node;
+    this.extraHandoverTime = extraHandoverTime;
+    this.force = request.path("force").asBoolean();
+    this.timeoutSeconds = request.path("timeoutSeconds").asInt(DEFAULT_TIMEOUT_SECONDS);
+    if (timeoutSeconds < 1 || timeoutSeconds > MAX_SECONDS) {
+      throw new IllegalArgumentException("the timeout must be between 1 and " + MAX_SECONDS + " s");
+    }
+  }
+
+  /**
+   * Returns the reason of the failed readiness check that {@code --force} overrode, or null if no
+   * check failed.
+   */
+  @Nullable String overriddenSafetyCheck() {
+    return overruled;
+  }
+
+  /**
+   * Transfers leadership once the target has caught up.
+   *
+   * @param member the target; null for the best other member
+   * @throws LogUnavailableException if the target is less ready than the leader, does not catch up
+   *     in time, or does not take leadership
+   */
+  void transferLeadership(@Nullable String member, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
+    TransferCheck check = node.checkTransfer(member);
+    while (check.verdict() != TransferCheck.Verdict.PROCEED && !force) {
+      if (check.verdict() == TransferCheck.Verdict.REFUSE) {
+        throw new LogUnavailableException(
+            check.reason()
+                + ". Leadership was not transferred. Follow the advice of ssyncdctl status on "
+                + check.target()
+                + ", or use --force.");
+      }
+      if (System.nanoTime() - deadline >= 0) {
+        throw new LogUnavailableException(
+            "after "
+                + timeoutSeconds
+                + " s, "
+                + check.reason()
+                + ". Leadership was not transferred. Use a longer --timeout, or --force.");
+      }
+      reportProgress(check.reason(), reply);
+      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
+      check = node.checkTransfer(member);
+    }
+    overruled = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
+    reply.sendProgress("transferring leadership");
+    ClusterCall.awaitLeadershipTransfer(node.transfer(check.target()), extraHandoverTime, reply);
+  }
+
+  /**
+   * Sends a progress step to the client. An unchanged step is repeated every second, so that a
+   * failed write reveals a disconnected client.
+   */
+  private void reportProgress(String step, ControlResponse reply) throws IOException {
+    if (!step.equals(lastStep)
+        || System.nanoTime() - lastStepNanos >= PROGRESS_REPEAT_INTERVAL.toNanos()) {
+      reply.sendProgress(step);
+      lastStep = step;
+      lastStepNanos = System.nanoTime();
+    }
+  }
+
+  /**
+   * Gives up leadership if this member is the leader, and waits until another member serves.
+   *
+   * @return the name of the new leader
+   * @throws LogUnavailableException if no other member serves in time
+   */
+  String handOverAndAwaitSuccessor(ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    NodeStatus status = node.status();
+    if (Objects.equals(status.leader(), status.node())) {
+      transferLeadership(null, reply);
+    }
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
+    while (true) {
+      status = node.status();
+      Optional<MemberStatus> leader = findRemoteLeader(status);
+      if (leader.isPresent() && leader.get().state() == NodeState.INGESTING) {
+        return leader.get().name();
+      }
+      String now =
+          leader
+              .map(
+                  one ->
+                      one.name()
+                          + " is the leader, but has not finished taking over and is still in state"
+                          + " "
+                          + one.state())
+              .orElse(
+                  Objects.equals(status.leader(), status.node())
+                      ? "leadership returned to this member, because it still receives the client"
+                          + " traffic; move the VIP first"
+                      : "no leader has been elected");
+      if (System.nanoTime() - deadline >= 0) {
+        throw new LogUnavailableException(
+            "no other member took over within "
+                + timeoutSeconds
+                + " s: "
+                + now
+                + ". This daemon keeps running.");
+      }
+      reportProgress(now, reply);
+      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
+    }
+  }
+
+  /** Returns the leader, or empty if no leader is known or this member is the leader. */
+  private static Optional<MemberStatus> findRemoteLeader(NodeStatus status) {
+    return status.members().stream()
+        .filter(member -> member.name().equals(status.leader()))
+        .filter(member -> !member.name().equals(status.node()))
+        .findFirst();
+  }
+}

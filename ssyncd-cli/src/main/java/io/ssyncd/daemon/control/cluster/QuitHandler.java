@@ -1,0 +1,46 @@
+package io.ssyncd.daemon.control.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import java.io.IOException;
+import java.time.Duration;
+
+/**
+ * Handles the {@code quit} request. Stops the daemon and returns its process ID, so that the client
+ * can wait for the exit.
+ */
+public final class QuitHandler implements ControlHandler {
+  private final Duration extraShutdownTime;
+  private final Runnable quit;
+
+  /**
+   * Creates the handler.
+   *
+   * @param quit starts the daemon's shutdown without blocking
+   */
+  public QuitHandler(Duration extraShutdownTime, Runnable quit) {
+    this.extraShutdownTime = extraShutdownTime;
+    this.quit = quit;
+  }
+
+  /**
+   * Returns the daemon's process ID and any extra time that the client should allow for the
+   * shutdown.
+   */
+  static ObjectNode shutdownResponse(Duration extraShutdownTime) {
+    return extraShutdownTime.isZero()
+        ? PingHandler.processIdJson()
+        : PingHandler.processIdJson().put("delaySeconds", extraShutdownTime.toSeconds());
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply) throws IOException {
+    try {
+      reply.sendResult(ExitCode.OK, shutdownResponse(extraShutdownTime));
+    } finally {
+      quit.run(); // Stop the daemon even if the client disconnected before the response.
+    }
+  }
+}

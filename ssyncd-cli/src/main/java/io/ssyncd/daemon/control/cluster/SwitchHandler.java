@@ -1,0 +1,52 @@
+package io.ssyncd.daemon.control.cluster;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import java.io.IOException;
+import java.time.Duration;
+
+/** Handles {@code switch}, which transfers leadership to this member or away from this member. */
+public final class SwitchHandler implements ControlHandler {
+  private final SyncNode node;
+  private final Duration delay;
+
+  public SwitchHandler(SyncNode node, Duration delay) {
+    this.node = node;
+    this.delay = delay;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    NodeStatus status = node.status();
+    boolean leads = status.role().equals("leader");
+    String to = request.path("to").asText();
+    PlannedHandover handOver = new PlannedHandover(node, delay, request);
+    switch (to) {
+      case "master" -> {
+        if (!leads) {
+          handOver.transferLeadership(status.node(), reply);
+        }
+      }
+      case "backup" -> {
+        if (leads) {
+          handOver.transferLeadership(null, reply);
+        }
+      }
+      default ->
+          throw new IllegalArgumentException("specify the role to switch to: master or backup");
+    }
+    ObjectNode result = JsonNodeFactory.instance.objectNode();
+    if (handOver.overriddenSafetyCheck() != null) {
+      result.put("forced", handOver.overriddenSafetyCheck());
+    }
+    reply.sendResult(ExitCode.OK, result);
+  }
+}

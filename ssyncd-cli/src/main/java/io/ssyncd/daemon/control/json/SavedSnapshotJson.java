@@ -1,0 +1,29 @@
+package io.ssyncd.daemon.control.json;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.table.SavedTable;
+import java.time.Instant;
+
+/** Converts the header of a saved snapshot file to JSON. Used by both the daemon and ssyncdctl. */
+public final class SavedSnapshotJson {
+  private SavedSnapshotJson() {}
+
+  /** Returns the snapshot's origin, log position, time, record counts and digest. */
+  public static ObjectNode of(SavedTable saved) {
+    ObjectNode node =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("version", 1)
+            .put("cluster", saved.cluster())
+            .put("member", saved.member())
+            .put("index", saved.index())
+            .put("epoch", saved.epoch())
+            .put("savedAt", Instant.ofEpochMilli(saved.savedAtMs()).toString())
+            .put("http", saved.httpSessions())
+            .put("recent", saved.recentEntries())
+            .put("digest", saved.digest());
+    saved.others().forEach((kind, records) -> node.put(kind.word(), records));
+    return node;
+  }
+}

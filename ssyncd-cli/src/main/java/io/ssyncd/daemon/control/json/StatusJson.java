@@ -1,0 +1,159 @@
+package io.ssyncd.daemon.control.json;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.NodeStatus.FeedStatus;
+import io.ssyncd.node.NodeStatus.MemberStatus;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Kind;
+import java.util.Arrays;
+import java.util.List;
+
+/** Builds version 1 of the output of {@code status -o json}. Scripts depend on this format. */
+public final class StatusJson {
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private StatusJson() {}
+
+  public static ObjectNode of(NodeStatus status) {
+    ObjectNode node = JSON.objectNode();
+    node.put("version", 1);
+    node.put("node", status.node());
+    node.put("role", status.role());
+    node.put("state", status.state().name());
+    node.put("stateSince", status.stateSince().toString());
+    node.put("leader", status.leader());
+    node.put("term", status.term());
+    node.put("epoch", status.epoch());
+    node.put("quorum", status.quorum());
+    node.put("inSync", status.inSync());
+    node.put("commitIndex", status.commitIndex());
+    node.put("appliedIndex", status.appliedIndex());
+    node.put("digest", status.digest());
+    ArrayNode members = node.putArray("members");
+    status.members().forEach(member -> members.add(member(member)));
+    node.set("keepalived", vipJson(status.address()));
+    ObjectNode sessions = node.putObject("sessions");
+    alwaysListedKinds().forEach(sessions::putObject);
+    status
+        .sessions()
+        .forEach(
+            (scope, count) -> sessions.withObject(scope.kind().word()).put(scope.name(), count));
+    ArrayNode sinks = node.putArray("sinks");
+    ArrayNode sources = node.putArray("sources");
+    for (FeedStatus feed : status.feeds()) {
+      sinks.add(sinkJson(feed));
+      sources.add(sourceJson(feed));
+    }
+    ArrayNode queues = node.putArray("queues");
+    for (NodeStatus.QueueStatus queue : status.queues()) {
+      queues
+          .addObject()
+          .put("name", queue.name())
+          .put("depth", queue.depth())
+          .put("bound", queue.bound())
+          .put("overflows", queue.overflows());
+    }
+    node.set("warnings", WarningsJson.encode(status.warnings()));
+    ArrayNode awaited = node.putArray("awaited");
+    status.awaited().forEach(awaited::add);
+    return node;
+  }
+
+  /**
+   * Returns the record kinds that the JSON output lists even when they have no records. Scripts
+   * rely on these keys.
+   */
+  public static List<String> alwaysListedKinds() {
+    return Arrays.stream(Kind.values()).filter(Kind::isReadByAll).map(Kind::word).toList();
+  }
+
+  /**
+   * Returns the exit code of {@code status} and {@code health}. Given a quorum, only the warnings
+   * determine the code, because an unreachable, lagging or unready member raises a warning on every
+   * member.
+   */
+  public static int exitCode(NodeStatus status) {
+    if (!status.quorum()) {
+      return ExitCode.NO_QUORUM;
+    }
+    boolean warned =
+        status.warnings().stream().anyMatch(w -> WarningCatalogue.severityOf(w).isUnhealthy());
+    return warned ? ExitCode.DEGRADED : ExitCode.OK;
+  }
+
+  /** Returns the output of {@code members -o json}, which is the member list of the status. */
+  public static ObjectNode members(NodeStatus status) {
+    ObjectNode node = JSON.objectNode();
+    node.put("version", 1);
+    ArrayNode members = node.putArray("members");
+    status.members().forEach(member -> members.add(member(member)));
+    return node;
+  }
+
+  public static ObjectNode member(MemberStatus member) {
+    ObjectNode node = JSON.objectNode();
+    node.put("name", member.name());
+    node.put("address", member.address());
+    node.put("witness", member.witness());
+    node.put("voter", member.voter());
+    node.put("role", member.role());
+    node.put("reachable", member.reachable());
+    node.put("appliedIndex", member.appliedIndex());
+    node.put("lagEntries", member.lagEntries());
+    node.put("lagMs", member.lagMs());
+    node.put("clockOffsetMs", member.clockOffsetMs());
+    node.put("clockErrorMs", member.clockErrorMs());
+    node.put("state", member.state() == null ? null : member.state().name());
+    MemberReadiness readiness = member.readiness();
+    node.set("readiness", readiness == null ? JSON.nullNode() : ReadinessJson.of(readiness));
+    return node;
+  }
+
+  private static ObjectNode vipJson(NodeStatus.AddressStatus address) {
+    ObjectNode node = JSON.objectNode();
+    node.put("track", address.track());
+    node.put("trackWhy", address.trackWhy());
+    node.put("vip", address.vip());
+    node.put("moves", address.moves());
+    ObjectNode instances = node.putObject("instances");
+    address.instances().forEach(instances::put);
+    return node;
+  }
+
+  private static ObjectNode sinkJson(FeedStatus feed) {
+    ObjectNode node = JSON.objectNode();
+    node.put("kind", feed.feed().kind().word());
+    node.put("scope", feed.feed().name());
+    NodeStatus.SinkStatus sink = feed.sink();
+    node.put("state", sink.state());
+    node.put("stateSince", sink.since().toString());
+    node.put("lastWrite", sink.lastWrite() == null ? null : sink.lastWrite().toString());
+    node.put("lastError", sink.lastError());
+    node.put("writes", sink.writes());
+    node.put("failures", sink.failures());
+    ArrayNode reports = node.putArray("lastReport");
+    sink.lastReports().forEach(report -> reports.add(WriteJson.scopeJson(report)));
+    return node;
+  }
+
+  private static ObjectNode sourceJson(FeedStatus feed) {
+    ObjectNode node = JSON.objectNode();
+    node.put("kind", feed.feed().kind().word());
+    node.put("scope", feed.feed().name());
+    node.put("started", feed.started());
+    node.put("ingesting", feed.ingesting());
+    node.put("connected", feed.connected());
+    node.put("events", feed.events());
+    node.put("malformed", feed.malformed());
+    node.put("notAdopted", feed.notAdopted());
+    ObjectNode figures = node.putObject("figures");
+    feed.figures().forEach(figure -> figures.put(figure.name(), figure.value()));
+    return node;
+  }
+}

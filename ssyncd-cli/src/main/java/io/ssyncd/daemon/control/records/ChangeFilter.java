@@ -1,0 +1,97 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.daemon.control.api.UntrustedText;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionKey;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Selects the changes that a {@code ssyncdctl watch} client receives. An empty criterion matches
+ * everything.
+ *
+ * @param kind the record kind, such as http
+ * @param scope the name of a farm, table or map
+ * @param searchTerm a session key or client address
+ * @param operations any of put, delete, clear and restored
+ */
+record ChangeFilter(
+    Optional<Kind> kind,
+    Optional<String> scope,
+    Optional<SearchTerm> searchTerm,
+    Set<String> operations) {
+  private static final Set<String> OPERATIONS = Set.of("put", "delete", "clear", "restored");
+
+  /** The filter that matches every change. */
+  static final ChangeFilter ALL =
+      new ChangeFilter(Optional.empty(), Optional.empty(), Optional.empty(), Set.of());
+
+  /**
+   * Builds a filter from the request fields {@code kind}, {@code scope}, {@code who} and {@code
+   * ops}.
+   *
+   * @param redactor prevents unauthorized clients from searching secret keys
+   */
+  static ChangeFilter of(ObjectNode request, SecretRedactor redactor) {
+    Set<String> operations = new TreeSet<>();
+    request.path("ops").forEach(word -> operations.add(validateOperation(word.asText())));
+    return new ChangeFilter(
+        request.hasNonNull("kind")
+            ? Optional.of(redactor.unredactedJson().kinds().parseKind(request))
+            : Optional.empty(),
+        request.hasNonNull("scope")
+            ? Optional.of(request.path("scope").asText())
+            : Optional.empty(),
+        request.hasNonNull("who")
+            ? Optional.of(SearchTerm.of(request.path("who").asText(), redactor))
+            : Optional.empty(),
+        operations);
+  }
+
+  private static String validateOperation(String word) {
+    if (!OPERATIONS.contains(word)) {
+      throw new IllegalArgumentException(
+          "the change type must be put, delete, clear or restored, not "
+              + UntrustedText.quote(word));
+    }
+    return word;
+  }
+
+  /** Returns whether a change to a single record matches this filter. */
+  boolean matches(String operation, SessionKey key) {
+    return matchesOperation(operation)
+        && matchesScope(key.kind(), key.scopeName())
+        && (searchTerm.isEmpty() || searchTerm.get().matches(key));
+  }
+
+  /**
+   * Returns whether a bulk change, such as a clear, matches this filter. The key or address
+   * criterion is ignored.
+   *
+   * @param name the affected farm or table, or null if all records of the kind are affected
+   */
+  boolean matches(String operation, Kind changedKind, @Nullable String name) {
+    return matchesOperation(operation) && matchesScope(changedKind, name);
+  }
+
+  /**
+   * Returns whether a change that affects all records, such as a snapshot restore, matches this
+   * filter.
+   */
+  boolean matches(String operation) {
+    return matchesOperation(operation);
+  }
+
+  private boolean matchesOperation(String operation) {
+    return operations.isEmpty() || operations.contains(operation);
+  }
+
+  private boolean matchesScope(Kind changedKind, @Nullable String name) {
+    return (kind.isEmpty() || kind.get() == changedKind)
+        && (scope.isEmpty() || name == null || scope.get().equals(name));
+  }
+}

@@ -1,0 +1,216 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.DropWatermark;
+import io.ssyncd.table.TableListener;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Streams changes of the replicated state to one {@code watch} client in log order, one item per
+ * change: {@code {"index":7,"op":"put|delete|clear|restored",...}}. An item with only the index is
+ * sent for a log entry with no matching change, and as a heartbeat every {@link
+ * #HEARTBEAT_INTERVAL}. One such item also notes that secret keys were not compared with the
+ * client's search term.
+ *
+ * <p>At most {@value #MAX_QUEUED_CHANGES} changes are queued. A client that falls further behind
+ * receives an error and is disconnected.
+ */
+final class ChangeStream implements TableListener {
+  /** The maximum number of changes queued for one client. */
+  static final int MAX_QUEUED_CHANGES = 1 << 18;
+
+  /** The idle time after which the client is sent a heartbeat. */
+  static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(5);
+
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final BlockingQueue<AppliedEntry> queue = new LinkedBlockingQueue<>();
+  private final AtomicInteger depth = new AtomicInteger();
+  private final ChangeFilter filter;
+  private final SecretRedactor masked;
+  private final Predicate<SessionKey> existsUnderOtherKey;
+  private volatile boolean overrun;
+  private volatile boolean evicted;
+
+  /**
+   * @param filter selects the changes to send
+   * @param masked redacts secret session keys
+   * @param existsUnderOtherKey tests whether the same session exists under another key; a session
+   *     whose key only changed from positions to labels is not reported as deleted
+   */
+  ChangeStream(
+      ChangeFilter filter, SecretRedactor masked, Predicate<SessionKey> existsUnderOtherKey) {
+    this.filter = filter;
+    this.masked = masked;
+    this.existsUnderOtherKey = existsUnderOtherKey;
+  }
+
+  /**
+   * An applied log entry. {@code restored} is true if a snapshot replaced the whole replicated
+   * state instead.
+   */
+  private record AppliedEntry(long index, @Nullable Entry entry, boolean restored) {
+    static AppliedEntry ofEntry(long index, @Nullable Entry entry) {
+      return new AppliedEntry(index, entry, /* restored= */ false);
+    }
+
+    static AppliedEntry ofSnapshot(long index) {
+      return new AppliedEntry(index, null, /* restored= */ true);
+    }
+
+    /** Returns how much this entry counts towards the queue limit. */
+    int weight() {
+      return 1 + mutations(entry).size();
+    }
+  }
+
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    offer(AppliedEntry.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
+  }
+
+  @Override
+  public void restored(long index) {
+    offer(AppliedEntry.ofSnapshot(index));
+  }
+
+  private void offer(AppliedEntry applied) {
+    if (overrun || depth.addAndGet(applied.weight()) > MAX_QUEUED_CHANGES) {
+      overrun = true;
+    } else {
+      queue.add(applied);
+    }
+  }
+
+  /**
+   * Ends the stream to free a control connection for a newer client. May be called from any thread.
+   */
+  void evict() {
+    evicted = true;
+    queue.add(
+        AppliedEntry.ofEntry(0, null)); // The empty entry wakes the streaming thread immediately.
+  }
+
+  /**
+   * Sends changes until the client disconnects, falls too far behind or is evicted.
+   *
+   * @param index the index of the last log entry applied before the stream starts
+   * @throws IOException if the client has disconnected
+   */
+  void stream(ControlResponse reply, long index) throws IOException, InterruptedException {
+    reply.sendItem(JSON.objectNode().put("index", index));
+    reply.flush();
+    long last = index;
+    boolean skipReported = false;
+    while (!overrun) {
+      AppliedEntry next = queue.poll(HEARTBEAT_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+      if (evicted) {
+        reply.sendError(
+            ExitCode.TRY_AGAIN,
+            "the daemon ended this ssyncdctl watch to free a control connection for a newer client;"
+                + " run the command again");
+        return;
+      }
+      if (next == null) {
+        reply.sendItem(JSON.objectNode().put("index", last));
+      } else {
+        last = next.index();
+        depth.addAndGet(-next.weight());
+        send(next, reply);
+      }
+      if (masked.hasSkippedSecrets() && !skipReported) {
+        reply.sendItem(masked.markIfSecretsSkipped(JSON.objectNode().put("index", last)));
+        skipReported = true;
+      }
+      if (queue.isEmpty()) {
+        reply.flush();
+      }
+    }
+    reply.sendError(
+        ExitCode.TRY_AGAIN,
+        "the daemon ended this ssyncdctl watch, because its output fell more than "
+            + MAX_QUEUED_CHANGES
+            + " changes behind; run the command again");
+  }
+
+  private void send(AppliedEntry applied, ControlResponse reply) throws IOException {
+    List<ObjectNode> changes = changes(applied);
+    for (ObjectNode change : changes) {
+      reply.sendItem(change.put("index", applied.index()));
+    }
+    if (changes.isEmpty()) {
+      reply.sendItem(JSON.objectNode().put("index", applied.index()));
+    }
+  }
+
+  private List<ObjectNode> changes(AppliedEntry applied) {
+    if (applied.restored()) {
+      return filter.matches("restored") ? List.of(op("restored")) : List.of();
+    }
+    List<Mutation> mutations = mutations(applied.entry());
+    if (!mutations.isEmpty()) {
+      return mutations.stream().flatMap(this::change).toList();
+    }
+    if (applied.entry() instanceof Entry.Command command
+        && command.operation() instanceof Entry.Operation.Clear clear
+        && !clear.equals(DropWatermark.NO_OP)) {
+      Scope scope = clear.scope();
+      return clear(clear.kind(), scope == null ? null : scope.name()).toList();
+    }
+    return List.of();
+  }
+
+  private static List<Mutation> mutations(@Nullable Entry entry) {
+    if (entry instanceof Entry.Batch batch) {
+      return batch.mutations();
+    }
+    return entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
+  }
+
+  private Stream<ObjectNode> change(Mutation change) {
+    if (change instanceof Mutation.Put put) {
+      SessionRecord session = put.session();
+      return filter.matches("put", session.key())
+          ? Stream.of(op("put").setAll(masked.recordToJson(session)))
+          : Stream.empty();
+    }
+    if (change instanceof Mutation.Delete delete) {
+      return filter.matches("delete", delete.key()) && !existsUnderOtherKey.test(delete.key())
+          ? Stream.of(op("delete").setAll(masked.keyToJson(delete.key())))
+          : Stream.empty();
+    }
+    return clear(change.scope().kind(), change.scope().name());
+  }
+
+  private Stream<ObjectNode> clear(Kind kind, @Nullable String scope) {
+    if (!filter.matches("clear", kind, scope)) {
+      return Stream.empty();
+    }
+    ObjectNode node = op("clear").put("kind", kind.word());
+    return Stream.of(scope == null ? node : node.put("scope", scope));
+  }
+
+  private static ObjectNode op(String word) {
+    return JSON.objectNode().put("op", word);
+  }
+}

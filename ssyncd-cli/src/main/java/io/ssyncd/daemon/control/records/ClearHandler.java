@@ -1,0 +1,48 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.io.IOException;
+import java.util.SortedMap;
+
+/**
+ * Handles the {@code clear} request, which deletes replicated records. The response field {@code
+ * emptied} counts the records that were also removed from this host's tables.
+ */
+public final class ClearHandler implements ControlHandler {
+  private final SyncNode node;
+
+  public ClearHandler(SyncNode node) {
+    this.node = node;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
+    Kind kind = kinds.parseKind(request);
+    Scope scope = kinds.parseScope(request);
+    boolean unheld = !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
+    SortedMap<Scope, Integer> cleared = ClusterCall.await(node.clear(kind, scope));
+    if (unheld && cleared.isEmpty()) {
+      reply.sendError(
+          ExitCode.REFUSED,
+          "there is nothing to clear: neither the cluster nor this host has records of " + scope);
+      return;
+    }
+    ObjectNode result = JsonNodeFactory.instance.objectNode().put("first", false);
+    ObjectNode emptied = result.putObject("emptied");
+    cleared.forEach((table, rows) -> emptied.put(table.name(), rows));
+    reply.sendResult(ExitCode.OK, result);
+  }
+}

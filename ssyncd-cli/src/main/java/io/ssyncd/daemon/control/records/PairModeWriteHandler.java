@@ -1,0 +1,141 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.json.WriteJson;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.node.WriteRequest;
+import io.ssyncd.session.Scope;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+
+/**
+ * Handles the {@code write} request in pair mode, with the behavior that failover scripts for the
+ * legacy C++ ssyncd expect.
+ *
+ * <ul>
+ *   <li>Without a quorum, which needs both members, records are restored from the local replica, as
+ *       with {@code --last-known}.
+ *   <li>Nothing is written to a Pound whose sessions this member is replicating. The request
+ *       succeeds if that Pound already has every session.
+ *   <li>If there are no records to write, the request succeeds even if replication was never
+ *       started.
+ * </ul>
+ */
+public final class PairModeWriteHandler implements ControlHandler {
+  private final SyncNode node;
+
+  public PairModeWriteHandler(SyncNode node) {
+    this.node = node;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    try {
+      WriteReport report =
+          write(WriteHandler.parseRequest(request, new ConfiguredRecordKinds(node.kinds())));
+      reply.sendResult(WriteJson.exitCode(report), WriteJson.of(report));
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(
+          "writing records to Pound or the kernel failed", e.getCause());
+    }
+  }
+
+  private WriteReport write(WriteRequest writeRequest)
+      throws InterruptedException, ExecutionException {
+    if (hasNothingToWrite(writeRequest)) {
+      WriteReport none = node.write(writeRequest).get();
+      return none.result() == Result.REFUSED
+          ? withResultAndNote(
+              none,
+              Result.OK,
+              List.of(),
+              "nothing was written, because there are no records of that kind")
+          : none;
+    }
+    boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
+    WriteReport report =
+        node.write(useLocalReplica ? withLocalReplica(writeRequest) : writeRequest).get();
+    boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
+    if (failed && !node.status().quorum()) {
+      report = node.write(withLocalReplica(writeRequest)).get();
+    }
+    return report.result() == Result.NOT_WHILE_INGESTING
+        ? succeedIfPoundIsUpToDate(writeRequest, report)
+        : report;
+  }
+
+  /**
+   * Returns whether the request covers whole record kinds for which replication is not started and
+   * no records exist.
+   */
+  private boolean hasNothingToWrite(WriteRequest writeRequest) {
+    return writeRequest.scope() == null
+        && node.status().feeds().stream()
+            .noneMatch(feed -> feed.started() && writeRequest.kinds().contains(feed.feed().kind()))
+        && node.table().counts().keySet().stream()
+            .map(Scope::kind)
+            .noneMatch(writeRequest.kinds()::contains);
+  }
+
+  private static WriteRequest withLocalReplica(WriteRequest writeRequest) {
+    return new WriteRequest(
+        writeRequest.kinds(),
+        writeRequest.scope(),
+        writeRequest.dryRun(),
+        /* lastKnown= */ true,
+        writeRequest.force());
+  }
+
+  private static WriteRequest unforcedDryRun(WriteRequest request) {
+    return new WriteRequest(
+        request.kinds(),
+        request.scope(),
+        /* dryRun= */ true,
+        request.lastKnown(),
+        /* force= */ false);
+  }
+
+  private WriteReport succeedIfPoundIsUpToDate(WriteRequest writeRequest, WriteReport refused)
+      throws InterruptedException, ExecutionException {
+    WriteReport dry = node.write(unforcedDryRun(writeRequest)).get();
+    boolean same =
+        dry.result() == Result.OK
+            && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;
+    return same
+        ? withResultAndNote(
+            dry,
+            Result.OK,
+            List.of(),
+            "nothing was written, because the local Pound already has every session; the sessions"
+                + " are replicated from this Pound")
+        : refused;
+  }
+
+  private static WriteReport withResultAndNote(
+      WriteReport report, Result result, List<String> errors, String note) {
+    List<String> notes = new ArrayList<>(report.notes());
+    notes.add(note);
+    return new WriteReport(
+        result,
+        /* dryRun= */ false,
+        report.lastKnown(),
+        report.stateAgeMs(),
+        report.node(),
+        report.index(),
+        report.term(),
+        report.epoch(),
+        report.durationMs(),
+        report.scopes(),
+        errors,
+        notes);
+  }
+}

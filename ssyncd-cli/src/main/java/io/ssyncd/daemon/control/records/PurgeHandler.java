@@ -1,0 +1,155 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.daemon.control.api.UntrustedText;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.PurgeReport;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * Handles the {@code purge} request, which erases the records selected by {@code key}, {@code
+ * address}, {@code olderThanSeconds}, {@code kind} and {@code scope}. With {@code dryRun}, the
+ * records are only counted. The key and address are never logged.
+ */
+public final class PurgeHandler implements ControlHandler {
+  private static final long MAX_AGE_SECONDS = 100L * 365 * 24 * 3600;
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final SyncNode node;
+
+  public PurgeHandler(SyncNode node) {
+    this.node = node;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
+    boolean dryRun = request.path("dryRun").asBoolean();
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    PurgeReport report =
+        node.purge(parseRecordFilter(request, System.currentTimeMillis(), redactor), dryRun);
+    String key = request.path("key").asText();
+    if (report.purged().isEmpty() && SearchTerm.isHiddenKeyAlias(key)) {
+      reply.sendError(
+          ExitCode.NOT_FOUND,
+          "no session has the name "
+              + key
+              + ". Secret session keys are shown as hidden-... names, which change when the daemon"
+              + " restarts. Get the current name from ssyncdctl show");
+      return;
+    }
+    String address = request.path("address").asText();
+    if (report.purged().isEmpty() && !address.isEmpty() && !SearchTerm.isAddress(address)) {
+      reply.sendError(
+          ExitCode.USAGE,
+          "no session matches, and the argument is not an IP address: "
+              + UntrustedText.quote(address));
+      return;
+    }
+    boolean nothing = report.purged().isEmpty() && redactor.hasSkippedSecrets();
+    List<Scope> stays =
+        dryRun
+            ? List.of()
+            : findScopesWithoutLocalDelete(report, redactor.unredactedJson().kinds());
+    int done = stays.isEmpty() ? nothing ? ExitCode.NO_PERMISSION : ExitCode.OK : ExitCode.REFUSED;
+    reply.sendResult(
+        report.complete() ? done : ExitCode.TRY_AGAIN,
+        redactor.markIfSecretsSkipped(toJson(report, dryRun, stays)));
+  }
+
+  /**
+   * Returns the local tables from which ssyncd cannot delete the purged records. Proxy farms are
+   * not listed, because their sessions are documented to remain until they expire.
+   */
+  private static List<Scope> findScopesWithoutLocalDelete(
+      PurgeReport report, ConfiguredRecordKinds kinds) {
+    return report.purged().keySet().stream()
+        .filter(scope -> !scope.kind().isProxy())
+        .filter(
+            scope -> {
+              EndpointFactory kind = kinds.factoryFor(scope.kind());
+              return kind != null && !kind.forgets();
+            })
+        .toList();
+  }
+
+  /**
+   * Returns a predicate that selects the records to purge.
+   *
+   * @param redactor prevents unauthorized clients from matching secret keys
+   */
+  static Predicate<SessionRecord> parseRecordFilter(
+      ObjectNode request, long nowMs, SecretRedactor redactor) {
+    List<Predicate<SessionRecord>> all = new ArrayList<>();
+    if (request.hasNonNull("kind")) {
+      var kind = redactor.unredactedJson().kinds().parseKind(request);
+      all.add(record -> record.key().kind() == kind);
+    }
+    if (request.hasNonNull("scope")) {
+      String scope = request.path("scope").asText();
+      all.add(record -> record.key().scopeName().equals(scope));
+    }
+    int everywhere = all.size();
+    if (request.hasNonNull("olderThanSeconds")) {
+      long seconds = request.path("olderThanSeconds").asLong(-1);
+      if (seconds < 0 || seconds > MAX_AGE_SECONDS) {
+        throw new IllegalArgumentException("the age must be between 0 s and 100 years");
+      }
+      long since = nowMs - seconds * 1000;
+      all.add(record -> record.usedMs() < since);
+    }
+    if (request.hasNonNull("key")) {
+      SearchTerm key = SearchTerm.of(request.path("key").asText(), redactor);
+      all.add(record -> key.matchesKey(record.key()));
+    }
+    if (request.hasNonNull("address")) {
+      SearchTerm address = SearchTerm.of(request.path("address").asText(), redactor);
+      all.add(record -> address.matches(record.key()));
+    }
+    if (all.size() == everywhere) {
+      throw new IllegalArgumentException(
+          "specify a session key, a client address or a minimum age to purge; to delete all"
+              + " records, use ssyncdctl clear");
+    }
+    return record -> all.stream().allMatch(each -> each.test(record));
+  }
+
+  private static ObjectNode toJson(PurgeReport report, boolean dryRun, List<Scope> stays) {
+    ObjectNode document = JSON.objectNode().put("version", 1);
+    boolean done = report.complete() && stays.isEmpty();
+    document.put("result", dryRun ? "dry-run" : done ? "done" : "incomplete");
+    ArrayNode scopes = document.putArray("scopes");
+    for (Map.Entry<Scope, Integer> each : report.purged().entrySet()) {
+      scopes
+          .addObject()
+          .put("kind", each.getKey().kind().word())
+          .put("scope", each.getKey().name())
+          .put("records", each.getValue());
+    }
+    document.put("index", report.index());
+    ObjectNode members = document.putObject("members");
+    report.done().forEach(members.putArray("done")::add);
+    report.open().forEach(members.putArray("open")::add);
+    report.away().forEach(members.putArray("away")::add);
+    if (!stays.isEmpty()) {
+      stays.forEach(scope -> document.withArray("stays").add(scope.toString()));
+    }
+    return document;
+  }
+}

@@ -1,0 +1,108 @@
+package io.ssyncd.daemon.control.records;
+
+import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.node.Fields;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Sorts records for {@code ssyncdctl show} in an order that is stable between calls. */
+final class RecordDisplayOrder {
+  private RecordDisplayOrder() {}
+
+  /** Identifies a group of records: one service of a farm, or a whole table or map. */
+  private record ServiceKey(Kind kind, String scope, Fields fields)
+      implements Comparable<ServiceKey> {
+    private static final Comparator<ServiceKey> ORDER =
+        Comparator.comparing(ServiceKey::kind)
+            .thenComparing(ServiceKey::scope)
+            .thenComparing(ServiceKey::fields);
+
+    static ServiceKey of(SessionKey key, Fields fields) {
+      return new ServiceKey(key.kind(), key.scopeName(), fields);
+    }
+
+    @Override
+    public int compareTo(ServiceKey other) {
+      return ORDER.compare(this, other);
+    }
+  }
+
+  /**
+   * A record with its sort key.
+   *
+   * @param name the alias of a hidden session key, or null if the key is shown
+   * @param key the key as the local proxy knows it, because stored keys may identify a service by
+   *     label or by position
+   */
+  private record SortableRecord(@Nullable String name, SessionKey key, SessionRecord record)
+      implements Comparable<SortableRecord> {
+    @Override
+    public int compareTo(SortableRecord other) {
+      if (name == null || other.name == null) {
+        int order = Boolean.compare(name != null, other.name != null);
+        order = order != 0 ? order : key.order(other.key);
+        return order != 0 ? order : record.key().order(other.record.key());
+      }
+      return name.compareTo(other.name);
+    }
+  }
+
+  /**
+   * Sorts records by farm or table, then by service, then by key. Hidden keys come last and are
+   * sorted by alias, because a client that can insert its own keys could otherwise discover them by
+   * binary search.
+   */
+  static List<SessionRecord> sortForDisplay(
+      Collection<SessionRecord> records, SecretRedactor redactor) {
+    List<SessionRecord> all = new ArrayList<>(records.size());
+    for (List<SessionRecord> part : groupByService(records, redactor.unredactedJson())) {
+      part.stream()
+          .map(record -> toSortable(record, redactor))
+          .sorted()
+          .forEach(placed -> all.add(placed.record()));
+    }
+    return all;
+  }
+
+  private static SortableRecord toSortable(SessionRecord record, SecretRedactor redactor) {
+    SessionKey key = record.key();
+    return new SortableRecord(
+        redactor.isHiddenInOutput(key) ? redactor.unredactedJson().keyAlias(key) : null,
+        redactor.unredactedJson().localView().here(key).orElse(key),
+        record);
+  }
+
+  /** Groups records by Pound service or by table, in display order. No group is empty. */
+  static Collection<List<SessionRecord>> groupByService(
+      Collection<SessionRecord> records, RecordJsonConverter json) {
+    // Group by stored service first, so that the local service name is looked up once per service
+    // instead of once per session.
+    Map<ServiceKey, List<SessionRecord>> kept = new HashMap<>();
+    for (SessionRecord record : records) {
+      SessionKey key = record.key();
+      kept.computeIfAbsent(
+              ServiceKey.of(key, json.storedServiceFields(key)), part -> new ArrayList<>())
+          .add(record);
+    }
+    SortedMap<ServiceKey, List<SessionRecord>> parts = new TreeMap<>();
+    for (List<SessionRecord> equal : kept.values()) {
+      SessionKey first = equal.get(0).key();
+      parts
+          .computeIfAbsent(
+              ServiceKey.of(first, json.serviceFields(first)), part -> new ArrayList<>())
+          .addAll(equal);
+    }
+    return parts.values();
+  }
+}

@@ -1,0 +1,94 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Handles {@code show} and {@code count}, which read this member's copy of the replicated state.
+ */
+public final class RecordQueryHandlers {
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final SyncNode node;
+
+  public RecordQueryHandlers(SyncNode node) {
+    this.node = node;
+  }
+
+  public Map<String, ControlHandler> handlersByName() {
+    return Map.of("show", this::show, "count", this::count);
+  }
+
+  private void show(ObjectNode request, ControlResponse reply)
+      throws IOException, NotPermittedException {
+    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
+    for (Scope scope : requestedScopeCounts(request).keySet()) {
+      for (SessionRecord session :
+          RecordDisplayOrder.sortForDisplay(node.table().records(scope), masked)) {
+        reply.sendItem(masked.recordToJson(session));
+      }
+    }
+    reply.sendResult(ExitCode.OK, JSON.objectNode());
+  }
+
+  private void count(ObjectNode request, ControlResponse reply) throws IOException {
+    for (Map.Entry<Scope, Integer> each : requestedScopeCounts(request).entrySet()) {
+      reply.sendItem(countJson(each.getKey(), each.getValue()));
+    }
+    reply.sendResult(ExitCode.OK, JSON.objectNode());
+  }
+
+  /** Returns the record count of each farm, table or map that the request selects. */
+  private SortedMap<Scope, Integer> requestedScopeCounts(ObjectNode request) {
+    ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
+    Kind kind = kinds.parseKind(request);
+    Scope only = kinds.parseScope(request);
+    SortedMap<Scope, Integer> counts = new TreeMap<>(node.table().counts());
+    counts.keySet().removeIf(its -> its.kind() != kind || only != null && !only.equals(its));
+    return counts;
+  }
+
+  private ObjectNode countJson(Scope scope, int count) {
+    ObjectNode item = JSON.objectNode();
+    item.put("kind", scope.kind().word());
+    item.put("scope", scope.name());
+    item.put("count", count);
+    if (scope.kind().isProxy()) {
+      item.putArray("services")
+          .addAll(countsByService(node.table().groups(scope), RecordJsonConverter.forNode(node)));
+    }
+    return item;
+  }
+
+  /**
+   * Returns one session count for each Pound service, in the order that the {@code show} command
+   * uses.
+   */
+  static List<ObjectNode> countsByService(
+      Map<SessionRecord, Integer> groups, RecordJsonConverter json) {
+    List<ObjectNode> services = new ArrayList<>();
+    for (List<SessionRecord> part : RecordDisplayOrder.groupByService(groups.keySet(), json)) {
+      services.add(
+          RecordJsonConverter.putFields(json.serviceFields(part.get(0).key()), JSON.objectNode())
+              .put("count", part.stream().mapToInt(groups::get).sum()));
+    }
+    return services;
+  }
+}

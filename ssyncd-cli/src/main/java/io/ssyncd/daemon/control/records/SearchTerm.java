@@ -1,0 +1,159 @@
+package io.ssyncd.daemon.control.records;
+
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.node.Fields;
+import io.ssyncd.session.SessionKey;
+import java.io.ByteArrayOutputStream;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An operator's search text: a session key, a client address, or the {@code hidden-...} alias of a
+ * secret key. Non-printable bytes of a key can be written as {@code \xNN}, and a backslash as
+ * {@code \\}.
+ */
+final class SearchTerm {
+  private static final int MAX_CHARS = 1024;
+
+  /**
+   * The prefix of the alias that reports and {@code ssyncdctl show} print in place of a secret
+   * session key.
+   */
+  private static final String ALIAS_PREFIX = "hidden-";
+
+  private static final Pattern NAME = Pattern.compile("(?:" + ALIAS_PREFIX + ")?([0-9a-f]{8})");
+
+  private static final Pattern MAC = Pattern.compile("[0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5}");
+
+  private final SecretRedactor redactor;
+  private final String utf8;
+  private final String latin1;
+  private final @Nullable String name;
+
+  /**
+   * True if the search text is a {@code hidden-...} alias, which is never compared with actual
+   * session keys.
+   */
+  private final boolean aliasOnly;
+
+  private final @Nullable String address;
+
+  private SearchTerm(String text, SecretRedactor redactor) {
+    this.redactor = redactor;
+    this.utf8 = decodeEscapes(text, StandardCharsets.UTF_8);
+    this.latin1 = decodeEscapes(text, StandardCharsets.ISO_8859_1);
+    Matcher named = NAME.matcher(text);
+    this.name = named.matches() ? named.group(1) : null;
+    this.aliasOnly = isHiddenKeyAlias(text);
+    this.address = normalizeIpAddress(text);
+  }
+
+  /**
+   * Parses a search text.
+   *
+   * @param redactor prevents unauthorized clients from matching secret keys
+   * @throws IllegalArgumentException if the text is empty or too long
+   */
+  static SearchTerm of(String text, SecretRedactor redactor) {
+    if (text.isEmpty() || text.length() > MAX_CHARS) {
+      throw new IllegalArgumentException(
+          "specify a session key or a client address of 1 to " + MAX_CHARS + " characters");
+    }
+    return new SearchTerm(text, redactor);
+  }
+
+  /**
+   * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
+   */
+  static boolean isHiddenKeyAlias(String text) {
+    return text.startsWith(ALIAS_PREFIX) && NAME.matcher(text).matches();
+  }
+
+  /** Returns whether the text is an IPv4, IPv6 or MAC address. */
+  static boolean isAddress(String text) {
+    return normalizeIpAddress(text) != null || MAC.matcher(text).matches();
+  }
+
+  /**
+   * Returns whether the search text matches the record's session key, key alias or client address.
+   */
+  boolean matches(SessionKey key) {
+    Fields identityFields = redactor.unredactedJson().identityFields(key);
+    return matchesKey(key, identityFields)
+        || address != null
+            && (address.equals(identityFields.text("address"))
+                || address.equals(identityFields.text("otherAddress")));
+  }
+
+  /**
+   * Returns whether the search text matches the record's session key or key alias. Client address
+   * fields are ignored.
+   */
+  boolean matchesKey(SessionKey key) {
+    return matchesKey(key, redactor.unredactedJson().identityFields(key));
+  }
+
+  private boolean matchesKey(SessionKey key, Fields identityFields) {
+    String text = identityFields.text("key");
+    if (text == null) {
+      return false;
+    }
+    if (name != null && name.equals(redactor.unredactedJson().keyAlias(key))) {
+      return true;
+    }
+    boolean equal = text.equals(utf8) || text.equals(latin1);
+    // An IP address can be compared without a permission check, because Base64 credentials never
+    // look like one.
+    return address != null ? equal : !aliasOnly && redactor.filterKeyMatch(key, equal);
+  }
+
+  /**
+   * Returns the canonical form of an IP address literal, which may be in brackets. Returns null for
+   * other text, which is not looked up in DNS.
+   */
+  private static @Nullable String normalizeIpAddress(String text) {
+    if (!text.matches("\\d{1,3}(\\.\\d{1,3}){3}|[0-9a-fA-F.]*:[0-9a-fA-F:.]*|\\[[0-9a-fA-F:.]+]")) {
+      return null;
+    }
+    try {
+      return InetAddress.getByName(text).getHostAddress();
+    } catch (UnknownHostException e) {
+      return null;
+    }
+  }
+
+  /**
+   * Decodes backslash escapes and returns the resulting bytes as an ISO-8859-1 string, one
+   * character per byte.
+   */
+  private static String decodeEscapes(String text, Charset charset) {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    for (int at = 0; at < text.length(); ) {
+      if (text.startsWith("\\\\", at)) {
+        out.write('\\');
+        at += 2;
+      } else if (isHexEscape(text, at)) {
+        out.write(Integer.parseInt(text.substring(at + 2, at + 4), 16));
+        at += 4;
+      } else {
+        int codePoint = text.codePointAt(at);
+        byte[] bytes = Character.toString(codePoint).getBytes(charset);
+        out.write(bytes, 0, bytes.length);
+        at += Character.charCount(codePoint);
+      }
+    }
+    return out.toString(StandardCharsets.ISO_8859_1);
+  }
+
+  private static boolean isHexEscape(String text, int at) {
+    return text.startsWith("\\x", at)
+        && at + 4 <= text.length()
+        && Character.digit(text.charAt(at + 2), 16) >= 0
+        && Character.digit(text.charAt(at + 3), 16) >= 0;
+  }
+}

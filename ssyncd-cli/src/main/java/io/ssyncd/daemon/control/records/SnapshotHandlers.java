@@ -1,0 +1,119 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlClientCredentials;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.daemon.control.json.SavedSnapshotJson;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.RestoreRefusedException;
+import io.ssyncd.node.RestoreReport;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.table.SavedTable;
+import io.ssyncd.table.UnusableSnapshotException;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Handles {@code snapshot save} and {@code snapshot restore}. The client reads and writes the file,
+ * so the operator's permissions apply, not the daemon's. A saved snapshot is sent as Base64 reply
+ * items. A snapshot to restore arrives as raw bytes after the request.
+ */
+public final class SnapshotHandlers {
+  private static final int CHUNK_BYTES = 24 * 1024;
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final SyncNode node;
+
+  public SnapshotHandlers(SyncNode node) {
+    this.node = node;
+  }
+
+  public Map<String, ControlHandler> handlersByName() {
+    return Map.of(
+        "snapshot-save", this::save,
+        "snapshot-restore", this::restore,
+        "snapshot-abandon", (request, reply) -> abandon(reply));
+  }
+
+  private void save(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
+    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
+    OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
+    Optional<SavedTable> saved = node.save(to, masked::isForbiddenToClient);
+    if (saved.isEmpty()) {
+      throw new NotPermittedException(
+          "the snapshot would contain session keys that may be passwords, so only "
+              + ControlClientCredentials.SECRET_READERS_TEXT
+              + " may save it");
+    }
+    to.flush();
+    reply.sendResult(ExitCode.OK, SavedSnapshotJson.of(saved.get()));
+  }
+
+  private void restore(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    InputStream body = reply.requestBody();
+    try {
+      reply.clientCredentials().checkMayAddSessions(node);
+      RestoreReport report = node.restore(body, request.path("otherCluster").asBoolean());
+      reply.sendResult(
+          ExitCode.OK,
+          SavedSnapshotJson.of(report.saved())
+              .put("entry", report.index())
+              .put("kept", report.kept()));
+    } catch (UnusableSnapshotException e) {
+      drainBodyAndSendError(body, reply, ExitCode.REFUSED, e);
+    } catch (RestoreRefusedException e) {
+      drainBodyAndSendError(body, reply, ExitCode.REFUSED, e);
+    } catch (LogUnavailableException e) {
+      drainBodyAndSendError(body, reply, ExitCode.TRY_AGAIN, e);
+    } catch (NotPermittedException e) {
+      drainBodyAndSendError(body, reply, ExitCode.NO_PERMISSION, e);
+    }
+  }
+
+  /**
+   * Discards the rest of the request body, then sends the error. Closing the socket with unread
+   * bytes would reset the connection, and the client would lose the error.
+   */
+  private static void drainBodyAndSendError(
+      InputStream body, ControlResponse reply, int exit, Exception why) throws IOException {
+    body.transferTo(OutputStream.nullOutputStream());
+    reply.sendError(exit, String.valueOf(why.getMessage()));
+  }
+
+  private void abandon(ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException {
+    reply.sendResult(ExitCode.OK, JSON.objectNode().put("abandoned", node.abandonRestore()));
+  }
+
+  /** An output stream that sends each write to the client as one Base64 reply item. */
+  private static final class ReplyOutputStream extends OutputStream {
+    private final ControlResponse reply;
+
+    ReplyOutputStream(ControlResponse reply) {
+      this.reply = reply;
+    }
+
+    @Override
+    public void write(int b) throws IOException {
+      write(new byte[] {(byte) b}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+      reply.sendItem(
+          JSON.objectNode().put("data", Arrays.copyOfRange(bytes, offset, offset + length)));
+    }
+  }
+}

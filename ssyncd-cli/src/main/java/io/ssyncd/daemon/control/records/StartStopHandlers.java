@@ -1,0 +1,64 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.UntrustedText;
+import io.ssyncd.log.Entry.Operation;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import java.io.IOException;
+import java.util.Map;
+
+/**
+ * Handles the {@code start} and {@code stop} requests, which turn replication of a farm, the
+ * xt_recent tables or the nftables maps on or off for the whole cluster.
+ */
+public final class StartStopHandlers {
+  private final SyncNode node;
+
+  public StartStopHandlers(SyncNode node) {
+    this.node = node;
+  }
+
+  public Map<String, ControlHandler> handlersByCommand() {
+    return Map.of("start", this::start, "stop", this::stop);
+  }
+
+  private void start(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFeed(request);
+    // Reject control characters, which could act as terminal escapes. Only start checks this, so an
+    // existing farm with such a name can still be stopped.
+    if (feed.name().chars().anyMatch(Character::isISOControl)) {
+      throw new IllegalArgumentException(
+          "a farm name must not contain control characters: " + UntrustedText.quote(feed.name()));
+    }
+    commitAndReply(new Operation.StartFeed(feed), feed.kind(), reply);
+  }
+
+  private void stop(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFeed(request);
+    commitAndReply(new Operation.StopFeed(feed), feed.kind(), reply);
+  }
+
+  /**
+   * Commits the operation. The response field {@code first} is true if nothing of this record kind
+   * was being replicated before, which the legacy output format needs.
+   */
+  private void commitAndReply(Operation operation, Kind kind, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    // Use the applied replicated state, because the local connections open and close with a delay.
+    boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
+    ClusterCall.await(node.execute(operation));
+    reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.json.WriteJson;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.WriteRequest;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.io.IOException;
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+
+/**
+ * Handles {@code write}, which writes replicated records to Pound or the kernel. {@link WriteJson}
+ * formats the response.
+ */
+public final class WriteHandler implements ControlHandler {
+  private final SyncNode node;
+
+  public WriteHandler(SyncNode node) {
+    this.node = node;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException {
+    try {
+      WriteReport report =
+          node.write(parseRequest(request, new ConfiguredRecordKinds(node.kinds()))).get();
+      reply.sendResult(WriteJson.exitCode(report), WriteJson.of(report));
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(
+          "writing records to Pound or the kernel failed", e.getCause());
+    }
+  }
+
+  /**
+   * Parses the request. The flag {@code all} adds every record kind of this daemon, including kinds
+   * that ssyncdctl does not know.
+   */
+  static WriteRequest parseRequest(ObjectNode request, ConfiguredRecordKinds localKinds) {
+    Set<Kind> kinds = EnumSet.noneOf(Kind.class);
+    request.path("kinds").forEach(word -> kinds.add(localKinds.parseKind(word.asText())));
+    if (kinds.isEmpty()) {
+      throw new IllegalArgumentException(
+          "specify the record kind to write: " + localKinds.joinKindNames(", ") + " or all");
+    }
+    if (request.path("all").asBoolean()) {
+      kinds.addAll(localKinds.all());
+    }
+    Scope scope =
+        request.hasNonNull("scope") && kinds.size() == 1
+            ? new Scope(kinds.iterator().next(), request.path("scope").asText())
+            : null;
+    return new WriteRequest(
+        kinds,
+        scope,
+        request.path("dryRun").asBoolean(),
+        request.path("lastKnown").asBoolean(),
+        request.path("force").asBoolean());
+  }
+}

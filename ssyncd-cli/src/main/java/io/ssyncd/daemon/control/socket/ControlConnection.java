@@ -1,0 +1,240 @@
+package io.ssyncd.daemon.control.socket;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlAccessRole;
+import io.ssyncd.daemon.control.api.ControlClientCredentials;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.io.ErrorText;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One control socket connection, which reads a request and writes the response lines. Confined to
+ * one thread, except for {@link #hasTimedOut}, {@link #evict} and {@link #close}.
+ */
+public final class ControlConnection implements ControlResponse, AutoCloseable {
+  /** Items are sent in chunks of about this size. */
+  private static final int CHUNK_BYTES = 32 * 1024;
+
+  /** The number of bytes that {@link #isStopRequested} reads and discards per call. */
+  private static final int STOP_SIGNAL_BUFFER_BYTES = 64;
+
+  private static final Logger log = LoggerFactory.getLogger(ControlConnection.class);
+
+  private final SocketChannel channel;
+  private final ControlAccessRole role;
+  private final ObjectMapper json;
+  private final ByteArrayOutputStream pending = new ByteArrayOutputStream(CHUNK_BYTES);
+
+  /**
+   * The {@link System#nanoTime()} at which the current blocking read or write began, or 0 if none
+   * is in progress.
+   */
+  private volatile long waitingSince;
+
+  /** The bytes that were read together with the request line but follow its newline. */
+  private ByteBuffer bytesAfterRequest = ByteBuffer.allocate(0);
+
+  /** True until the request line has been read. */
+  private volatile boolean readingRequest = true;
+
+  /** Stops a long-lived streaming response. Null if the response is not long-lived. */
+  private volatile @Nullable Runnable evictionCallback;
+
+  private volatile boolean evicted;
+
+  ControlConnection(SocketChannel channel, ControlAccessRole role, ObjectMapper json) {
+    this.channel = channel;
+    this.role = role;
+    this.json = json;
+  }
+
+  /**
+   * Reads the request line without its newline. Returns empty if the client disconnected, or if the
+   * request was too long and an error was sent.
+   */
+  Optional<byte[]> readRequest(int limit) throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocate(limit);
+    beginClientWait();
+    try {
+      while (buffer.hasRemaining()) {
+        int before = buffer.position();
+        if (channel.read(buffer) < 0) {
+          return Optional.empty();
+        }
+        for (int i = before; i < buffer.position(); i++) {
+          if (buffer.get(i) == '\n') {
+            byte[] line = new byte[i];
+            buffer.get(0, line);
+            bytesAfterRequest = buffer.flip().position(i + 1).slice();
+            return Optional.of(line);
+          }
+        }
+      }
+    } finally {
+      endClientWait();
+      readingRequest = false;
+    }
+    sendError(ExitCode.USAGE, "the request exceeds the limit of " + limit + " bytes");
+    return Optional.empty();
+  }
+
+  @Override
+  public InputStream requestBody() {
+    return new Body();
+  }
+
+  @Override
+  public ControlClientCredentials clientCredentials() throws IOException {
+    return ControlClientCredentials.of(channel, role);
+  }
+
+  @Override
+  public void markLongLived(Runnable onEviction) {
+    evictionCallback = onEviction;
+  }
+
+  /** Returns whether this connection can be evicted to admit a newer client. */
+  boolean isEvictable() {
+    return evictionCallback != null && !evicted;
+  }
+
+  /**
+   * Returns whether this connection was evicted. An evicted connection stays open only until its
+   * client has been notified.
+   */
+  boolean isEvicted() {
+    return evicted;
+  }
+
+  /**
+   * Stops the response to free a connection slot. The response must have been marked with {@link
+   * #markLongLived}.
+   */
+  void evict() {
+    evicted = true;
+    Objects.requireNonNull(evictionCallback).run();
+  }
+
+  @Override
+  public boolean isStopRequested() throws IOException {
+    if (bytesAfterRequest.hasRemaining()) {
+      return true;
+    }
+    channel.configureBlocking(false);
+    try {
+      return channel.read(ByteBuffer.allocate(STOP_SIGNAL_BUFFER_BYTES)) > 0;
+    } finally {
+      channel.configureBlocking(true);
+    }
+  }
+
+  /**
+   * Reads the bytes that follow the request line. A client that stalls for too long is
+   * disconnected.
+   */
+  private final class Body extends InputStream {
+    @Override
+    public int read() throws IOException {
+      byte[] one = new byte[1];
+      return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+    }
+
+    @Override
+    public int read(byte[] to, int offset, int length) throws IOException {
+      if (bytesAfterRequest.hasRemaining()) {
+        int part = Math.min(length, bytesAfterRequest.remaining());
+        bytesAfterRequest.get(to, offset, part);
+        return part;
+      }
+      beginClientWait();
+      try {
+        return channel.read(ByteBuffer.wrap(to, offset, length));
+      } finally {
+        endClientWait();
+      }
+    }
+  }
+
+  @Override
+  public void sendItem(JsonNode item) throws IOException {
+    bufferLine(json.createObjectNode().set("item", item));
+    if (pending.size() >= CHUNK_BYTES) {
+      flush();
+    }
+  }
+
+  @Override
+  public void sendResult(int exit, JsonNode result) throws IOException {
+    ObjectNode last = json.createObjectNode();
+    last.put("exit", exit);
+    last.set("result", result);
+    bufferLine(last);
+    flush();
+  }
+
+  @Override
+  public void sendError(int exit, String error) throws IOException {
+    bufferLine(json.createObjectNode().put("exit", exit).put("error", error));
+    flush();
+  }
+
+  private void bufferLine(JsonNode node) throws IOException {
+    pending.write(json.writeValueAsString(node).getBytes(StandardCharsets.UTF_8));
+    pending.write('\n');
+  }
+
+  @Override
+  public void flush() throws IOException {
+    ByteBuffer out = ByteBuffer.wrap(pending.toByteArray());
+    pending.reset();
+    try {
+      while (out.hasRemaining()) {
+        beginClientWait();
+        channel.write(out);
+      }
+    } finally {
+      endClientWait();
+    }
+  }
+
+  private void beginClientWait() {
+    waitingSince = System.nanoTime() | 1; // The value 0 means that no wait is in progress.
+  }
+
+  private void endClientWait() {
+    waitingSince = 0;
+  }
+
+  /**
+   * Returns whether the client has taken too long to send its request, or has stalled for too long
+   * afterwards.
+   */
+  boolean hasTimedOut(Duration requestTimeout, Duration stallTimeout) {
+    Duration limit = readingRequest || evicted ? requestTimeout : stallTimeout;
+    long since = waitingSince;
+    return since != 0 && System.nanoTime() - since > limit.toNanos();
+  }
+
+  @Override
+  public void close() {
+    try {
+      channel.close();
+    } catch (IOException e) {
+      log.debug("Cannot close a control connection: {}", ErrorText.of(e));
+    }
+  }
+}

@@ -1,0 +1,318 @@
+package io.ssyncd.daemon.control.socket;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlAccessRole;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.UntrustedText;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.io.ErrorText;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Listens on the Unix control socket of one {@link ControlAccessRole} and passes permitted requests
+ * to {@link ControlRequestDispatcher}. Each connection has its own thread, with at most {@value
+ * #MAX_CONNECTIONS} at once. At the limit, a long-lived response, such as a forgotten {@code
+ * ssyncdctl watch}, is evicted to admit a new client.
+ */
+public final class ControlSocket implements AutoCloseable {
+  /**
+   * The limit on concurrent connections. Clients above the limit are asked to retry; at twice the
+   * limit, new connections are closed at once.
+   */
+  public static final int MAX_CONNECTIONS = 32;
+
+  /** Larger requests are refused. */
+  public static final int MAX_REQUEST_BYTES = 64 * 1024;
+
+  /** A client that stops reading its response for this long is disconnected. */
+  static final Duration STALL_TIMEOUT = Duration.ofSeconds(30);
+
+  /**
+   * A client that has not sent a complete request within this time is disconnected to free its
+   * connection slot.
+   */
+  static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
+
+  /**
+   * The pause after a failed accept, because errors such as "too many open files" would repeat
+   * immediately.
+   */
+  private static final Duration ACCEPT_PAUSE = Duration.ofSeconds(1);
+
+  /**
+   * The file mode of the additional sockets for the groups in {@code control.viewers} and {@code
+   * control.secrets}.
+   */
+  static final Set<PosixFilePermission> GROUP_ACCESS_MODE =
+      PosixFilePermissions.fromString("rw-rw----");
+
+  private static final Logger log = LoggerFactory.getLogger(ControlSocket.class);
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  private final ControlAccessRole role;
+  private final Path path;
+  private Set<PosixFilePermission> mode;
+  private Optional<String> group;
+  private final ControlRequestDispatcher requests;
+  private final Duration requestTimeout;
+  private final Duration stallTimeout;
+  private volatile ServerSocketChannel server;
+  private volatile boolean closed;
+  private String lastFailure = "";
+
+  /** The open connections, oldest first. */
+  private final Collection<ControlConnection> open = new ConcurrentLinkedQueue<>();
+
+  private final ScheduledExecutorService reaper =
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("control-reaper"));
+
+  /**
+   * Opens the main control socket, which has the role {@link ControlAccessRole#GROUP}.
+   *
+   * @param path the socket path; a missing directory is created and a stale socket is replaced
+   * @param mode the socket's file permissions
+   * @param group the group that owns the socket and its directory, or empty for the daemon's group
+   * @throws IOException if the path is not a socket or belongs to a running daemon
+   */
+  public ControlSocket(
+      Path path,
+      Set<PosixFilePermission> mode,
+      Optional<String> group,
+      ControlRequestDispatcher requests)
+      throws IOException {
+    this(ControlAccessRole.GROUP, path, mode, group, requests, REQUEST_TIMEOUT, STALL_TIMEOUT);
+  }
+
+  /** Opens the additional socket of a role, accessible to the given Unix group. */
+  ControlSocket(
+      ControlAccessRole role, Path control, String group, ControlRequestDispatcher requests)
+      throws IOException {
+    this(
+        role,
+        role.socketPath(control),
+        GROUP_ACCESS_MODE,
+        Optional.of(group),
+        requests,
+        REQUEST_TIMEOUT,
+        STALL_TIMEOUT);
+  }
+
+  ControlSocket(
+      ControlAccessRole role,
+      Path path,
+      Set<PosixFilePermission> mode,
+      Optional<String> group,
+      ControlRequestDispatcher requests,
+      Duration requestTimeout,
+      Duration stallTimeout)
+      throws IOException {
+    this.role = role;
+    this.path = path.toAbsolutePath();
+    this.mode = mode;
+    this.group = group;
+    this.requests = requests;
+    this.requestTimeout = requestTimeout;
+    this.stallTimeout = stallTimeout;
+    this.server = ControlSocketFile.listen(role, this.path, mode, group);
+  }
+
+  /** Starts accepting connections. */
+  public void start() {
+    Threads.startDaemon("control-accept", this::acceptConnections);
+    long period = Math.max(10, Math.min(requestTimeout.toMillis(), stallTimeout.toMillis()) / 4);
+    ScheduledFuture<?> unused =
+        reaper.scheduleWithFixedDelay(
+            this::runPeriodicChecks, period, period, TimeUnit.MILLISECONDS);
+  }
+
+  private void acceptConnections() {
+    while (true) {
+      try {
+        SocketChannel channel = server.accept();
+        if (open.size() >= 2 * MAX_CONNECTIONS) {
+          channel.close();
+          continue;
+        }
+        ControlConnection connection = new ControlConnection(channel, role, JSON);
+        open.add(connection);
+        boolean withinLimit = isWithinConnectionLimit();
+        Threads.startDaemon("control", () -> serve(connection, withinLimit));
+      } catch (ClosedChannelException e) {
+        if (closed) {
+          return;
+        }
+      } catch (IOException e) {
+        log.warn("Cannot accept a connection on the control socket {}: {}", path, ErrorText.of(e));
+        LockSupport.parkNanos(ACCEPT_PAUSE.toNanos());
+      }
+    }
+  }
+
+  private void serve(ControlConnection connection, boolean withinLimit) {
+    try (connection) {
+      // Read the request even if it will be refused, because closing with unread input could reset
+      // the connection and lose the response.
+      Optional<byte[]> line = connection.readRequest(MAX_REQUEST_BYTES);
+      if (line.isEmpty()) {
+        return;
+      }
+      // Check the limit again, because other clients may have disconnected since the accept.
+      if (!withinLimit && !isWithinConnectionLimit() && !evictOldestStream()) {
+        connection.sendError(
+            ExitCode.TRY_AGAIN,
+            "the daemon has reached its limit of "
+                + MAX_CONNECTIONS
+                + " control connections; retry later");
+        return;
+      }
+      JsonNode request;
+      try {
+        request = JSON.readTree(line.get());
+      } catch (IOException e) {
+        connection.sendError(ExitCode.USAGE, "the request is not valid JSON");
+        return;
+      }
+      if (request instanceof ObjectNode object) {
+        authorizeAndDispatch(object, connection);
+      } else {
+        connection.sendError(ExitCode.USAGE, "the request is not a JSON object");
+      }
+    } catch (IOException e) {
+      log.debug(
+          "A control connection closed before the response was complete: {}", ErrorText.of(e));
+    } catch (RuntimeException e) {
+      log.error("A control request failed because of an internal error.", e);
+    } finally {
+      open.remove(connection);
+    }
+  }
+
+  private void authorizeAndDispatch(ObjectNode request, ControlConnection connection)
+      throws IOException {
+    String verb = request.path("verb").asText();
+    if (role.allowsCommand(verb) || connection.clientCredentials().role().allowsCommand(verb)) {
+      requests.dispatch(request, connection);
+    } else {
+      connection.sendError(
+          ExitCode.NO_PERMISSION,
+          "permission denied: the group in "
+              + role.configKey()
+              + " has read-only access; run "
+              + UntrustedText.quote(verb)
+              + " as root or as a user of the group in control.group");
+    }
+  }
+
+  private boolean isWithinConnectionLimit() {
+    return open.stream().filter(one -> !one.isEvicted()).count() <= MAX_CONNECTIONS;
+  }
+
+  /**
+   * Evicts the oldest connection with a long-lived response. Returns false if there is no such
+   * connection.
+   */
+  private boolean evictOldestStream() {
+    synchronized (open) {
+      Optional<ControlConnection> oldest =
+          open.stream().filter(ControlConnection::isEvictable).findFirst();
+      oldest.ifPresent(ControlConnection::evict);
+      return oldest.isPresent();
+    }
+  }
+
+  /** Changes the socket's file mode and group. Existing connections stay open. */
+  synchronized void updatePermissions(Set<PosixFilePermission> newMode, Optional<String> newGroup)
+      throws IOException {
+    ControlSocketFile.applyPermissions(role, path, newMode, newGroup);
+    mode = newMode;
+    group = newGroup;
+  }
+
+  private void runPeriodicChecks() {
+    closeStalledConnections();
+    recreateIfDeleted();
+  }
+
+  /**
+   * Re-creates a deleted socket file, so that a cleanup of /run cannot make the daemon unreachable.
+   */
+  private synchronized void recreateIfDeleted() {
+    if (closed || Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    try {
+      rebind();
+      log.warn("The control socket {} was deleted. The daemon has re-created it.", path);
+    } catch (IOException e) {
+      if (!e.toString().equals(lastFailure)) {
+        lastFailure = e.toString();
+        log.warn(
+            "The control socket {} was deleted and cannot be re-created, so ssyncdctl cannot"
+                + " connect: {}",
+            path,
+            ErrorText.of(e));
+      }
+    }
+  }
+
+  private void rebind() throws IOException {
+    ServerSocketChannel old = server;
+    server = ControlSocketFile.listen(role, path, mode, group);
+    old.close();
+    lastFailure = "";
+  }
+
+  private void closeStalledConnections() {
+    int cut = 0;
+    for (ControlConnection connection : open) {
+      if (connection.hasTimedOut(requestTimeout, stallTimeout)) {
+        connection.close();
+        cut++;
+      }
+    }
+    if (cut > 0) {
+      log.warn(
+          "Disconnected {} stalled clients from the control socket. Each had either sent no"
+              + " complete request within {} s, or stopped reading its response for {} s.",
+          cut,
+          requestTimeout.toSeconds(),
+          stallTimeout.toSeconds());
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    try {
+      server.close();
+      Files.deleteIfExists(path);
+    } catch (IOException e) {
+      log.warn("Cannot remove the control socket {}: {}", path, ErrorText.of(e));
+    }
+    reaper.shutdownNow();
+    open.forEach(ControlConnection::close);
+  }
+}

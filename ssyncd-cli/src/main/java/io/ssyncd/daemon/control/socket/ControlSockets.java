@@ -1,0 +1,114 @@
+package io.ssyncd.daemon.control.socket;
+
+import io.ssyncd.daemon.control.api.ControlAccessRole;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Owns the main control socket and the additional sockets for the groups in {@code control.viewers}
+ * and {@code control.secrets}.
+ */
+public final class ControlSockets implements StatusPart, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(ControlSockets.class);
+
+  private final Path mainSocketPath;
+  private final ControlRequestDispatcher requests;
+  private final ControlSocket mainSocket;
+  private final Map<ControlAccessRole, ControlSocket> roleSockets =
+      new EnumMap<>(ControlAccessRole.class);
+  private volatile Settings.Control control;
+
+  /**
+   * Opens all configured control sockets.
+   *
+   * @throws IOException if a socket cannot be created
+   */
+  public ControlSockets(Settings.Control control, ControlRequestDispatcher requests)
+      throws IOException {
+    this.control = control;
+    this.mainSocketPath = control.socket();
+    this.requests = requests;
+    this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
+    try {
+      open(ControlAccessRole.VIEWERS, control.viewers());
+      open(ControlAccessRole.SECRETS, control.secrets());
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+  }
+
+  private void open(ControlAccessRole role, Optional<String> group) throws IOException {
+    if (group.isPresent()) {
+      roleSockets.put(role, new ControlSocket(role, mainSocketPath, group.get(), requests));
+    } else {
+      try {
+        ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
+      } catch (IOException e) {
+        log.warn(
+            "{}",
+            e.getMessage()); // A warning is enough, because the daemon does not use this socket
+        // path.
+      }
+    }
+  }
+
+  /** Starts accepting connections on all sockets. */
+  public void start() {
+    mainSocket.start();
+    roleSockets.values().forEach(ControlSocket::start);
+  }
+
+  /**
+   * Applies new permissions and groups. The socket paths do not change.
+   *
+   * @throws IOException if a socket cannot be updated; that socket keeps its previous settings
+   */
+  public synchronized void reconfigure(Settings.Control next) throws IOException {
+    mainSocket.updatePermissions(next.mode(), next.group());
+    control = next;
+    reconfigure(ControlAccessRole.VIEWERS, next.viewers());
+    reconfigure(ControlAccessRole.SECRETS, next.secrets());
+  }
+
+  private void reconfigure(ControlAccessRole role, Optional<String> group) throws IOException {
+    ControlSocket socket = roleSockets.get(role);
+    if (socket != null && group.isPresent()) {
+      socket.updatePermissions(ControlSocket.GROUP_ACCESS_MODE, group);
+    } else if (socket != null) {
+      roleSockets.remove(role);
+      socket.close();
+    } else if (group.isPresent()) {
+      ControlSocket added = new ControlSocket(role, mainSocketPath, group.get(), requests);
+      roleSockets.put(role, added);
+      added.start();
+    }
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return control.warnings();
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> queues() {
+    return List.of();
+  }
+
+  @Override
+  public synchronized void close() {
+    mainSocket.close();
+    roleSockets.values().forEach(ControlSocket::close);
+  }
+}

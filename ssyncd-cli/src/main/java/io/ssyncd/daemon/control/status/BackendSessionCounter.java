@@ -1,0 +1,130 @@
+package io.ssyncd.daemon.control.status;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.node.Fields;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/**
+ * Counts the sessions of each backend. The result is cached for at least one second, because
+ * counting two million sessions takes much of a second. Thread-safe.
+ */
+final class BackendSessionCounter {
+  /** The maximum number of rows returned. The backends with the most sessions are kept. */
+  static final int MAX_ROWS = 1_000;
+
+  private static final Duration MIN_RECOUNT_INTERVAL = Duration.ofSeconds(1);
+  private static final Comparator<Map.Entry<Backend, Long>> BUSIEST_FIRST =
+      Map.Entry.<Backend, Long>comparingByValue()
+          .reversed()
+          .thenComparing(
+              Map.Entry.comparingByKey(
+                  Comparator.comparing(Backend::scope)
+                      .thenComparing(Backend::part)
+                      .thenComparing(Backend::target)));
+
+  private final Supplier<TableView> table;
+  private final Supplier<RecordJsonConverter> json;
+  private long countedNanos;
+  private long countedIndex = -1;
+  private Collection<Count> counted = List.of();
+
+  /**
+   * Creates the counter.
+   *
+   * @param json supplies an up-to-date record formatter for each request
+   */
+  BackendSessionCounter(Supplier<TableView> table, Supplier<RecordJsonConverter> json) {
+    this.table = table;
+    this.json = json;
+  }
+
+  /**
+   * The session counts of the backends.
+   *
+   * @param rows one JSON row per backend for {@code ssyncdctl top}, busiest first
+   * @param more the number of omitted rows
+   */
+  record Counts(List<ObjectNode> rows, long more) {}
+
+  /** The key by which sessions are grouped: their farm or map, service and backend. */
+  private record Backend(Scope scope, Fields part, Fields target) {}
+
+  /** The number of sessions of one backend, with one sample session that identifies the backend. */
+  private static final class Count {
+    private final SessionRecord sample;
+    private long sessions;
+
+    Count(SessionRecord sample) {
+      this.sample = sample;
+    }
+  }
+
+  synchronized Counts currentCounts() {
+    long nanos = System.nanoTime();
+    long index = table.get().appliedIndex();
+    boolean old = countedIndex < 0 || nanos - countedNanos >= MIN_RECOUNT_INTERVAL.toNanos();
+    if (old && index != countedIndex) {
+      counted = count(table.get(), json.get());
+      countedIndex = index;
+      countedNanos = System.nanoTime();
+    }
+    return toDisplayRows(json.get());
+  }
+
+  private static Collection<Count> count(TableView table, RecordJsonConverter json) {
+    Map<Backend, Count> counts = new HashMap<>();
+    for (Scope scope : table.counts().keySet()) {
+      for (SessionRecord record : table.records(scope)) {
+        Fields target = json.storedBackendFields(record);
+        if (target.isEmpty()) {
+          break; // Records of this kind have no backend, so skip the whole table.
+        }
+        counts.computeIfAbsent(
+                new Backend(scope, json.storedServiceFields(record.key()), target),
+                unused -> new Count(record))
+            .sessions++;
+      }
+    }
+    return List.copyOf(counts.values());
+  }
+
+  /**
+   * Builds the rows, merging sessions that are stored under different identifiers of the same
+   * backend.
+   */
+  private Counts toDisplayRows(RecordJsonConverter as) {
+    Map<Backend, Long> sessions = new HashMap<>();
+    for (Count count : counted) {
+      SessionRecord sample = count.sample;
+      Backend backend =
+          new Backend(
+              sample.key().scope(), as.serviceFields(sample.key()), as.backendFields(sample));
+      sessions.merge(backend, count.sessions, Long::sum);
+    }
+    List<ObjectNode> rows =
+        sessions.entrySet().stream()
+            .sorted(BUSIEST_FIRST)
+            .limit(MAX_ROWS)
+            .map(row -> toJsonRow(row.getKey()).put("sessions", row.getValue()))
+            .toList();
+    return new Counts(rows, sessions.size() - rows.size());
+  }
+
+  private static ObjectNode toJsonRow(Backend backend) {
+    ObjectNode row = JsonNodeFactory.instance.objectNode();
+    row.put("kind", backend.scope().kind().word()).put("scope", backend.scope().name());
+    return RecordJsonConverter.putFields(
+        backend.target(), RecordJsonConverter.putFields(backend.part(), row));
+  }
+}

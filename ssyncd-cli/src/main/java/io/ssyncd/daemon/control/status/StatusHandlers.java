@@ -1,0 +1,74 @@
+package io.ssyncd.daemon.control.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.daemon.control.json.FailoversJson;
+import io.ssyncd.daemon.control.json.StandbySyncJson;
+import io.ssyncd.daemon.control.json.StatusJson;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.SyncNode;
+import java.io.IOException;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** Handles the control commands {@code status}, {@code mode} and {@code members}. */
+public final class StatusHandlers {
+  private final SyncNode node;
+  private final Map<String, Supplier<JsonNode>> extraFields;
+
+  /**
+   * @param extraFields suppliers of additional fields of the status document, by field name
+   */
+  public StatusHandlers(SyncNode node, Map<String, Supplier<JsonNode>> extraFields) {
+    this.node = node;
+    this.extraFields = extraFields;
+  }
+
+  public Map<String, ControlHandler> handlersByName() {
+    return Map.of(
+        "status", this::handleStatus,
+        "mode", (request, reply) -> handleMode(reply),
+        "members", (request, reply) -> handleMembers(reply));
+  }
+
+  private void handleStatus(ObjectNode request, ControlResponse reply)
+      throws IOException, NotPermittedException {
+    NodeStatus status = node.status();
+    ObjectNode document = StatusJson.of(status);
+    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
+    document.put("digest", masked.digestFormatter(node.table()).apply(status.digest()));
+    document.put("cluster", node.cluster());
+    document.set("materialise", StandbySyncJson.of(node.followed()));
+    document.set("failovers", FailoversJson.of(node.leaderChanges()));
+    if (request.path("details").asBoolean()) {
+      // Only the text output of the status command requests member details, so they are not part of
+      // the stable JSON format.
+      StatusPageData.addDetails(document, node.memberDetails());
+    }
+    extraFields.forEach((field, part) -> document.set(field, part.get()));
+    reply.sendResult(StatusJson.exitCode(status), document);
+  }
+
+  private void handleMode(ControlResponse reply) throws IOException {
+    NodeStatus status = node.status();
+    // An elected witness only transfers leadership to a balancer, so a witness never reports itself
+    // as master.
+    boolean master =
+        status.role().equals("leader")
+            && status.members().stream()
+                .noneMatch(member -> member.name().equals(status.node()) && member.witness());
+    reply.sendResult(
+        ExitCode.OK,
+        JsonNodeFactory.instance.objectNode().put("mode", master ? "master" : "backup"));
+  }
+
+  private void handleMembers(ControlResponse reply) throws IOException {
+    reply.sendResult(ExitCode.OK, StatusJson.members(node.status()));
+  }
+}

@@ -1,0 +1,287 @@
+package io.ssyncd.daemon.control.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.daemon.control.json.FailoversJson;
+import io.ssyncd.daemon.control.json.StandbySyncJson;
+import io.ssyncd.daemon.control.json.StatusJson;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.NodeStatus.MemberDetails;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.WarningGroups;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Supplies the data for the web status page, which anyone with access to the metrics port can read.
+ * The data therefore contains no client addresses or session keys, and security warnings omit their
+ * details.
+ */
+public final class StatusPageData {
+  /** The maximum number of farms, tables and maps listed. Those with the most records are kept. */
+  static final int MAX_SCOPES = 200;
+
+  /** The key of the chart metric that counts the records of all kinds. */
+  private static final List<String> TOTAL = List.of("total");
+
+  /** The health labels, indexed by the exit code of {@code ssyncdctl status}. */
+  private static final List<String> HEALTH = List.of("healthy", "degraded", "no-quorum");
+
+  private static final Set<String> PUBLIC_STATUS_FIELDS =
+      Set.of(
+          "node",
+          "role",
+          "state",
+          "stateSince",
+          "leader",
+          "term",
+          "epoch",
+          "quorum",
+          "inSync",
+          "appliedIndex",
+          "members",
+          "keepalived");
+
+  /**
+   * After counting sessions per backend, the next count waits this many times as long as the count
+   * took. This limits counting to about 1% of one CPU.
+   */
+  private static final int RECOUNT_PAUSE_FACTOR = 100;
+
+  private final SyncNode node;
+  private final Map<String, Supplier<JsonNode>> extraSections;
+  private final BackendSessionCounter backends;
+  private BackendSessionCounter.Counts counted = new BackendSessionCounter.Counts(List.of(), 0);
+  private long countAgainNanos = System.nanoTime();
+
+  /**
+   * Creates the data source for a running member.
+   *
+   * @param extraSections additional sections keyed by JSON field name; they must contain no
+   *     sensitive data
+   */
+  public StatusPageData(SyncNode node, Map<String, Supplier<JsonNode>> extraSections) {
+    this.node = node;
+    this.extraSections = extraSections;
+    this.backends = new BackendSessionCounter(node::table, () -> RecordJsonConverter.forNode(node));
+  }
+
+  /** Returns the current cluster status as JSON for the status page. */
+  public ObjectNode currentStatus() {
+    ObjectNode document = of(node.status());
+    addDetails(document, node.memberDetails());
+    document.put("cluster", node.cluster());
+    document.set("materialise", StandbySyncJson.of(node.followed()));
+    document.set("failovers", FailoversJson.of(node.leaderChanges()));
+    extraSections.forEach((field, part) -> document.set(field, part.get()));
+    return document;
+  }
+
+  /**
+   * Returns the part of the status page's JSON that can be derived from the member status alone.
+   */
+  static ObjectNode of(NodeStatus status) {
+    ObjectNode all = StatusJson.of(status);
+    ObjectNode document = all.deepCopy().retain(PUBLIC_STATUS_FIELDS);
+    document.put("at", Instant.now().toString());
+    document.put("health", HEALTH.get(StatusJson.exitCode(status)));
+    if (!all.path("awaited").isEmpty()) {
+      document.put(
+          "upgrade",
+          StatusSummary.describeUpgrade(new StatusResponse(all), TerminalEscaper::escape));
+    }
+    document.set("warnings", warnings(status));
+    document.set("feeds", feeds(status));
+    document.set("records", recordsByKind(status));
+    document.set("scopes", scopes(status));
+    document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
+    return document;
+  }
+
+  /**
+   * Adds VIP ownership, last contact time, release and uptime to each member in the JSON document.
+   */
+  static void addDetails(ObjectNode document, List<MemberDetails> details) {
+    for (JsonNode member : document.path("members")) {
+      MemberDetails memberDetails = detailsOf(member.path("name").asText(), details);
+      ((ObjectNode) member)
+          .put("holdsVip", memberDetails.holdsVip())
+          .put("lastContactMs", millis(memberDetails.sinceLastContact()))
+          .put("release", memberDetails.version())
+          .put("uptimeMs", millis(memberDetails.uptime()));
+    }
+  }
+
+  /**
+   * Returns a member's details, or empty details if the member was removed after the status was
+   * read.
+   */
+  private static MemberDetails detailsOf(String name, List<MemberDetails> details) {
+    return details.stream()
+        .filter(each -> each.name().equals(name))
+        .findFirst()
+        .orElseGet(() -> new MemberDetails(name, /* holdsVip= */ false, null, null, null));
+  }
+
+  private static @Nullable Long millis(@Nullable Duration time) {
+    return time == null ? null : time.toMillis();
+  }
+
+  /**
+   * Counts the records of each kind, including farms and tables that the {@link #MAX_SCOPES} limit
+   * omits from the list.
+   */
+  private static ObjectNode recordsByKind(NodeStatus status) {
+    ObjectNode records = JsonNodeFactory.instance.objectNode();
+    status
+        .sessions()
+        .forEach(
+            (scope, count) -> {
+              String kind = scope.kind().word();
+              records.put(kind, records.path(kind).asLong() + count);
+            });
+    return records;
+  }
+
+  /**
+   * Returns a member's replication lag for the chart, or -1 if unknown. The measured lag stops
+   * growing after about 30 s, so an unreachable member's time since last contact is used if larger.
+   */
+  static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
+    Long lag = member.lagMs();
+    Duration sinceLastContact =
+        member.reachable() ? null : detailsOf(member.name(), details).sinceLastContact();
+    return Math.max(
+        lag == null ? -1 : lag, sinceLastContact == null ? -1 : sinceLastContact.toMillis());
+  }
+
+  /**
+   * Returns the redacted warnings. Related warnings share a {@code group} number, and the root
+   * cause comes first in each group.
+   */
+  private static ArrayNode warnings(NodeStatus status) {
+    ArrayNode warnings = JsonNodeFactory.instance.arrayNode();
+    List<List<Warning>> groups = WarningGroups.groupByCause(status.warnings());
+    for (int group = 0; group < groups.size(); group++) {
+      for (Warning warning : groups.get(group)) {
+        warnings.add(WarningsJson.encode(Redaction.forPublic(warning)).put("group", group));
+      }
+    }
+    return warnings;
+  }
+
+  private static ArrayNode feeds(NodeStatus status) {
+    ArrayNode feeds = JsonNodeFactory.instance.arrayNode();
+    for (NodeStatus.FeedStatus feed : status.feeds()) {
+      feeds
+          .addObject()
+          .put("kind", feed.feed().kind().word())
+          .put("scope", feed.feed().name())
+          .put("started", feed.started())
+          .put("connected", feed.connected())
+          .put("ingesting", feed.ingesting())
+          .put("sink", feed.sink().state());
+    }
+    return feeds;
+  }
+
+  private static ArrayNode scopes(NodeStatus status) {
+    ArrayNode scopes = JsonNodeFactory.instance.arrayNode();
+    status.sessions().entrySet().stream()
+        .sorted(Map.Entry.<Scope, Integer>comparingByValue().reversed())
+        .limit(MAX_SCOPES)
+        .forEach(
+            each ->
+                scopes
+                    .addObject()
+                    .put("kind", each.getKey().kind().word())
+                    .put("scope", each.getKey().name())
+                    .put("records", each.getValue()));
+    return scopes;
+  }
+
+  /**
+   * Returns the current values of the status page's time series.
+   *
+   * <p>Record counts are keyed by a prefix of the path [kind, farm or table, service, backend].
+   * With millions of records, backend counts may be a minute old. Each member's lag in milliseconds
+   * is keyed by ["behind", member name], and is -1 if unknown.
+   */
+  public Map<List<String>, Long> chartMetrics() {
+    Map<List<String>, Long> all = new HashMap<>();
+    List<MemberDetails> details = node.memberDetails();
+    for (NodeStatus.MemberStatus member : node.status().members()) {
+      all.put(List.of("behind", member.name()), lagMs(member, details));
+    }
+    all.put(TOTAL, 0L);
+    TableView table = node.table();
+    RecordJsonConverter json = RecordJsonConverter.forNode(node);
+    table
+        .counts()
+        .forEach(
+            (scope, records) -> {
+              String kind = scope.kind().word();
+              all.put(List.of(kind, scope.name()), (long) records);
+              all.merge(TOTAL, (long) records, Long::sum);
+              if (scope.kind().isProxy()) {
+                table
+                    .groups(scope)
+                    .forEach(
+                        (one, count) -> {
+                          JsonNode part =
+                              RecordJsonConverter.putFields(
+                                  json.serviceFields(one.key()),
+                                  JsonNodeFactory.instance.objectNode());
+                          all.merge(
+                              List.of(kind, scope.name(), serviceLabel(part)),
+                              (long) count,
+                              Long::sum);
+                        });
+              }
+            });
+    for (ObjectNode row : backendRows()) {
+      all.merge(
+          List.of(
+              row.path("kind").asText(),
+              row.path("scope").asText(),
+              serviceLabel(row),
+              SessionLocationText.backendLabel(new RecordView(row))),
+          row.path("sessions").asLong(),
+          Long::sum);
+    }
+    return all;
+  }
+
+  private synchronized List<ObjectNode> backendRows() {
+    long begin = System.nanoTime();
+    if (begin - countAgainNanos >= 0) {
+      counted = backends.currentCounts();
+      long end = System.nanoTime();
+      countAgainNanos = end + RECOUNT_PAUSE_FACTOR * (end - begin);
+    }
+    return counted.rows();
+  }
+
+  private static String serviceLabel(JsonNode place) {
+    return place.has("service") ? SessionLocationText.describe(new RecordView(place)) : "";
+  }
+}

@@ -1,0 +1,54 @@
+package io.ssyncd.ctl.records;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.cli.response.PurgeResponse;
+import io.ssyncd.ctl.client.JsonText;
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+class PurgeTextTest {
+  @Test
+  void listsPurgedRecordsAndMembersThatErasedThem() throws IOException {
+    assertThat(
+            PurgeCommand.formatResult(
+                new PurgeResponse(
+                    JsonText.parse(
+                        "{\"result\":\"done\",\"scopes\":[{\"kind\":\"http\",\"scope\":\"f1\","
+                            + "\"records\":2},{\"kind\":\"recent\",\"scope\":\"T1\",\"records\":1}],"
+                            + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}"))))
+        .isEqualTo(
+            "purged 3 records: http f1 2, recent T1 1\n" + "Erased from disk on: lb1, lb2\n");
+  }
+
+  @Test
+  void listsPendingAndUnreachableMembers() throws IOException {
+    assertThat(
+            PurgeCommand.formatResult(
+                new PurgeResponse(
+                    JsonText.parse(
+                        "{\"result\":\"incomplete\",\"scopes\":[],"
+                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}"))))
+        .isEqualTo(
+            "purged 0 records\n"
+                + "Erased from disk on: lb1\n"
+                + "NOT YET erased from disk on these members (rerun purge to check again): lb2\n"
+                + "NOT ERASED on these unreachable members (purge again when they return): lb3\n");
+  }
+
+  @Test
+  void warnsAboutRecordsThatRemainInLocalTables() throws IOException {
+    assertThat(
+            PurgeCommand.formatResult(
+                new PurgeResponse(
+                    JsonText.parse(
+                        "{\"result\":\"incomplete\",\"scopes\":[{\"kind\":\"custom\","
+                            + "\"scope\":\"cellar\",\"records\":1}],\"stays\":[\"custom cellar\"],"
+                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}"))))
+        .isEqualTo(
+            "purged 1 record: custom cellar 1\n"
+                + "Erased from disk on: lb1\n"
+                + "NOT REMOVED from these local tables, so the records will be replicated again:"
+                + " custom cellar\n");
+  }
+}

@@ -1,0 +1,342 @@
+package io.ssyncd.ctl.terminal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.ctl.Main;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.socket.ControlSocket;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Standard output, byte for byte as the original tool printed it (captured conversation 40). */
+class LegacyOutputTest {
+  private static final Pattern CAPTURED = Pattern.compile("rc=(\\d+) stdout='(.*)'$");
+
+  @TempDir Path dir;
+
+  @Test
+  void startHttpPrintsServiceStartOnlyForFirstFarm() throws Exception {
+    assertThat(stdout((request, reply) -> reply.sendResult(0, first(true)), "start", "http", "f1"))
+        .isEqualTo(captured("start http f1", 0));
+    assertThat(stdout((request, reply) -> reply.sendResult(0, first(false)), "start", "http", "f2"))
+        .isEqualTo("http farm added\n");
+  }
+
+  @Test
+  void showHttpMatchesLegacyOutput() throws Exception {
+    ObjectNode item =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("kind", "http")
+            .put("scope", "f1")
+            .put("listener", 0)
+            .put("service", 0)
+            .put("key", "alpha")
+            .put("backend", 0)
+            .put("address", "10.0.0.1")
+            .put("lastAccessMs", 1795230000_000L);
+    assertThat(
+            stdout(
+                (request, reply) -> {
+                  reply.sendItem(item);
+                  reply.sendResult(0, empty());
+                },
+                "show",
+                "http"))
+        .isEqualTo(captured("show http", 0));
+  }
+
+  @Test
+  void showHttpPrintsBinaryKeyUnchanged() throws Exception {
+    ObjectNode item =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("scope", "f1")
+            .put("key", new String(new byte[] {(byte) 0xc3, (byte) 0xff, 'z'}, "ISO-8859-1"))
+            .put("address", "10.0.0.1");
+    assertThat(
+            stdout(
+                (request, reply) -> {
+                  reply.sendItem(item);
+                  reply.sendResult(0, empty());
+                },
+                "show",
+                "http"))
+        .contains("Session: \u00c3\u00ffz [ 0 ] >> 10.0.0.1\n");
+  }
+
+  @Test
+  void countHttpMatchesLegacyOutput() throws Exception {
+    ObjectNode item = JsonNodeFactory.instance.objectNode().put("scope", "f1");
+    item.putArray("services").addObject().put("listener", 0).put("service", 0).put("count", 1);
+    assertThat(
+            stdout(
+                (request, reply) -> {
+                  reply.sendItem(item);
+                  reply.sendResult(0, empty());
+                },
+                "count",
+                "http"))
+        .isEqualTo(captured("count http", 0));
+  }
+
+  @Test
+  void showModeMatchesLegacyOutput() throws Exception {
+    assertThat(
+            stdout(
+                (request, reply) -> reply.sendResult(0, empty().put("mode", "master")),
+                "show",
+                "mode"))
+        .isEqualTo(captured("show mode", 0));
+  }
+
+  @Test
+  void commandsWithEmptyResultMatchLegacyOutput() throws Exception {
+    ControlRequestDispatcher done = (request, reply) -> reply.sendResult(0, first(true));
+    assertThat(stdout(done, "start", "recent")).isEqualTo(captured("start recent", 0));
+    assertThat(stdout(done, "clear", "http", "--yes")).isEqualTo(captured("clear http", 0));
+    assertThat(stdout(done, "clear", "recent", "--yes")).isEqualTo(captured("clear recent", 0));
+    assertThat(stdout(done, "show", "recent")).isEqualTo(captured("show recent", 0));
+    assertThat(stdout(done, "count", "recent")).isEqualTo(captured("count recent", 0));
+    assertThat(stdout(done, "quit")).isEmpty();
+  }
+
+  @Test
+  void stopMatchesLegacyOutput() throws Exception {
+    ControlRequestDispatcher ran = (request, reply) -> reply.sendResult(0, first(false));
+    ControlRequestDispatcher none = (request, reply) -> reply.sendResult(0, first(true));
+    assertThat(stdout(ran, "stop", "recent")).isEqualTo(captured("stop recent", 0));
+    assertThat(stdout(none, "stop", "recent")).isEqualTo(captured("stop recent", 1));
+    assertThat(stdout(ran, "stop", "http", "f1")).isEqualTo(captured("stop http f1", 0));
+    assertThat(stdout(none, "stop", "http", "f1")).isEqualTo("http sync service not running\n\n");
+  }
+
+  @Test
+  void failedStartPrintsLegacyErrorText() throws Exception {
+    ControlRequestDispatcher refused =
+        (request, reply) -> reply.sendError(ExitCode.TRY_AGAIN, "no majority");
+    assertThat(stdout(refused, "start", "http", "f1"))
+        .isEqualTo("error adding http farm listener\n");
+    assertThat(stdout(refused, "start", "recent")).isEmpty();
+    assertThat(stdout(refused, "-o", "json", "start", "http", "f1")).startsWith("{\"version\":1,");
+  }
+
+  @Test
+  void writeMatchesLegacyOutput() throws Exception {
+    ControlRequestDispatcher good =
+        (request, reply) -> reply.sendResult(0, empty().put("result", "ok"));
+    ControlRequestDispatcher bad =
+        (request, reply) -> reply.sendResult(ExitCode.REFUSED, empty().put("result", "refused"));
+    assertThat(stdout(good, "write", "http")).isEqualTo(captured("write http", 0));
+    assertThat(stdout(good, "write", "recent")).isEqualTo(captured("write recent", 0));
+    assertThat(stdout(bad, "write", "http")).isEqualTo("error writing http session data\n");
+    assertThat(stdout(bad, "write", "recent", "table", "T"))
+        .isEqualTo("writing dataerror writing recent data\n");
+  }
+
+  /** A node that is behind wrote all that it knows, and that is not all there is. */
+  @Test
+  void writeFromLaggingMemberPrintsError() throws Exception {
+    ObjectNode behind = empty().put("result", "partial");
+    behind.putArray("errors").add("not all that this node knew: it holds entry 5");
+    ControlRequestDispatcher partial =
+        (request, reply) -> reply.sendResult(ExitCode.REFUSED, behind);
+    assertThat(stdout(partial, "write", "http", "--last-known"))
+        .isEqualTo("error writing http session data\n");
+    assertThat(stdout(partial, "write", "recent", "--last-known"))
+        .isEqualTo("writing dataerror writing recent data\n");
+  }
+
+  @Test
+  void dryRunDoesNotPrintWriteSuccess() throws Exception {
+    ControlRequestDispatcher dry =
+        (request, reply) -> reply.sendResult(0, empty().put("result", "ok").put("dryRun", true));
+    assertThat(stdout(dry, "write", "all", "--dry-run")).isEmpty();
+  }
+
+  @Test
+  void httpWriteErrorDoesNotMarkRecentWriteAsFailed() throws Exception {
+    ObjectNode half = empty().put("result", "partial");
+    half.putArray("errors").add("http f1: nobody listens");
+    half.putObject("errorsByKind").put("http", 1);
+    assertThat(stdout((request, reply) -> reply.sendResult(ExitCode.REFUSED, half), "write", "all"))
+        .isEqualTo("error writing http session data\nwriting datarecent data written correclty\n");
+  }
+
+  @Test
+  void errorsGoToStandardErrorAndIntoTheExitCode() throws Exception {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    String socket = dir.resolve("absent.sock").toString();
+    assertThat(run(Terminal.current(), out, err, "--socket", socket, "write", "http"))
+        .isEqualTo(ExitCode.ABSENT);
+    assertThat(run(Terminal.current(), out, err, "--socket", socket, "status"))
+        .isEqualTo(ExitCode.NOT_RUNNING);
+    assertThat(run(Terminal.current(), out, err, "no-such-verb")).isEqualTo(ExitCode.USAGE);
+    assertThat(out.toString(StandardCharsets.UTF_8)).isEmpty();
+    assertThat(err.toString(StandardCharsets.UTF_8)).contains("is not running here");
+
+    assertThat(run(Terminal.current(), out, err, "--socket", socket, "-o", "json", "status"))
+        .isEqualTo(ExitCode.NOT_RUNNING);
+    assertThat(out.toString(StandardCharsets.UTF_8))
+        .isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
+  }
+
+  /** A script that reads {@code .health} found no word where the daemon was down. */
+  @Test
+  void healthJsonReportsNotRunningWhenDaemonIsDown() {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    String socket = dir.resolve("absent.sock").toString();
+
+    assertThat(
+            run(
+                Terminal.current(),
+                out,
+                new ByteArrayOutputStream(),
+                "--socket",
+                socket,
+                "-o",
+                "json",
+                "health"))
+        .isEqualTo(ExitCode.NOT_RUNNING);
+
+    assertThat(out.toString(StandardCharsets.UTF_8))
+        .isEqualTo(
+            "{\"version\":1,\"health\":\"not-running\",\"error\":\"not-running\","
+                + "\"warnings\":[]}\n");
+  }
+
+  @Test
+  void showCountWriteAndClearAcceptTheSameTableArguments() throws Exception {
+    for (String verb : List.of("show", "count", "clear", "write")) {
+      List<String> asked = new ArrayList<>();
+      ControlRequestDispatcher daemon =
+          (request, reply) -> {
+            asked.add(request.path("scope").asText());
+            reply.sendResult(ExitCode.OK, empty().put("result", "ok"));
+          };
+      stdout(daemon, verb, "recent", "table", "T1");
+      stdout(daemon, verb, "recent", "T1");
+      stdout(daemon, verb, "http", "f1");
+      assertThat(asked).as(verb).containsExactly("T1", "T1", "f1");
+    }
+  }
+
+  /** With sudo it would be a file that the caller may not read. */
+  @Test
+  void doesNotExpandAtSignArgumentsAsFiles() throws Exception {
+    Path secret = Files.writeString(dir.resolve("secret"), "root:hash\n");
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    int exit =
+        run(
+            Terminal.current(),
+            new ByteArrayOutputStream(),
+            err,
+            "show",
+            "http",
+            "f1",
+            "@" + secret);
+    assertThat(exit).isEqualTo(ExitCode.USAGE);
+    assertThat(err.toString(StandardCharsets.UTF_8)).doesNotContain("root:hash");
+  }
+
+  @Test
+  void printsReadableMessagesInsteadOfLegacyOutputOnATerminal() throws Exception {
+    ControlRequestDispatcher done =
+        (request, reply) -> reply.sendResult(0, first(true).put("result", "ok"));
+    assertThat(terminalOutput(done, "start", "http", "f1"))
+        .isEqualTo("Started replicating farm f1.\n");
+    assertThat(terminalOutput(done, "start", "recent"))
+        .isEqualTo("Started replicating all tables.\n");
+    assertThat(terminalOutput(done, "stop", "recent"))
+        .isEqualTo("Replication of all tables was already stopped.\n");
+    assertThat(terminalOutput(done, "count", "http"))
+        .isEqualTo("ssyncdctl: The cluster holds no HTTP sessions.\n");
+    assertThat(terminalOutput(done, "show", "http", "f1"))
+        .isEqualTo("ssyncdctl: The cluster holds no records of farm f1.\n");
+    assertThat(terminalOutput(done, "write", "all")).startsWith("ok: ").doesNotContain("correclty");
+    assertThat(terminalOutput(done, "-o", "json", "count", "http")).startsWith("{").endsWith("}\n");
+  }
+
+  /** Both outputs, of a tool that writes to a terminal. */
+  private String terminalOutput(ControlRequestDispatcher daemon, String... verb)
+      throws IOException {
+    ByteArrayOutputStream both = new ByteArrayOutputStream();
+    run(Terminal.of("12", Map.of()), daemon, both, both, verb);
+    return both.toString(StandardCharsets.UTF_8);
+  }
+
+  private String stdout(ControlRequestDispatcher daemon, String... verb) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    run(Terminal.current(), daemon, out, new ByteArrayOutputStream(), verb);
+    return out.toString(StandardCharsets.ISO_8859_1);
+  }
+
+  private void run(
+      Terminal terminal,
+      ControlRequestDispatcher daemon,
+      ByteArrayOutputStream out,
+      ByteArrayOutputStream err,
+      String... verb)
+      throws IOException {
+    Path path = dir.resolve("s.sock");
+    try (ControlSocket socket =
+        new ControlSocket(
+            path, PosixFilePermissions.fromString("rw-------"), Optional.empty(), daemon)) {
+      socket.start();
+      String[] args = new String[verb.length + 2];
+      args[0] = "--socket";
+      args[1] = path.toString();
+      System.arraycopy(verb, 0, args, 2, verb.length);
+      run(terminal, out, err, args);
+    }
+  }
+
+  private static int run(
+      Terminal terminal, ByteArrayOutputStream out, ByteArrayOutputStream err, String... args) {
+    return Main.run(
+        terminal,
+        new PrintStream(out, true, StandardCharsets.UTF_8),
+        new PrintStream(err, true, StandardCharsets.UTF_8),
+        args);
+  }
+
+  private static ObjectNode first(boolean first) {
+    return empty().put("first", first);
+  }
+
+  private static ObjectNode empty() {
+    return JsonNodeFactory.instance.objectNode();
+  }
+
+  /** The captured standard output of the n-th call of a verb. */
+  private static String captured(String verb, int n) throws IOException {
+    try (InputStream in =
+        LegacyOutputTest.class.getResourceAsStream("/vectors/40_ctl_protocol.txt")) {
+      String all = new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8);
+      String line =
+          all.lines().filter(l -> l.startsWith(verb + " ")).skip(n).findFirst().orElseThrow();
+      Matcher captured = CAPTURED.matcher(line);
+      assertThat(captured.find()).isTrue();
+      return captured.group(2).replace("\\n", "\n").replace("\\t", "\t");
+    }
+  }
+}

@@ -1,0 +1,26 @@
+package io.ssyncd.ctl.terminal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class TerminalColoursTest {
+  @Test
+  void enablesColoursOnTerminalByDefault() {
+    assertThat(wanted("012", Map.of("TERM", "xterm"))).isTrue();
+    assertThat(wanted("012", Map.of("TERM", "xterm", "NO_COLOR", ""))).isTrue();
+  }
+
+  @Test
+  void disablesColoursForPipeDumbTerminalOrNoColor() {
+    assertThat(wanted("02", Map.of("TERM", "xterm"))).as("into a file or a pipe").isFalse();
+    assertThat(wanted("012", Map.of("TERM", "xterm", "NO_COLOR", "1"))).isFalse();
+    assertThat(wanted("012", Map.of("TERM", "dumb"))).isFalse();
+    assertThat(wanted("012", Map.of())).isFalse();
+  }
+
+  private static boolean wanted(String streams, Map<String, String> environment) {
+    return TerminalColours.isColourEnabled(Terminal.of(streams, environment), environment);
+  }
+}

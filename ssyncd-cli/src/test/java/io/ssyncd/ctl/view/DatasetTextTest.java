@@ -1,0 +1,74 @@
+package io.ssyncd.ctl.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DataStatusResponse;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.client.JsonText;
+import java.io.IOException;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+
+/** Datasetsets as people read them. */
+class DatasetTextTest {
+  private static final String SETS =
+      """
+      [{"name": "www", "live": "lb1", "serving": true, "origin": "live from 3-9, 40 s old",
+        "generations": [{"name": "7-812", "at": "2026-01-01T12:04:10.5Z"}], "aside": ["www.lost-3"],
+        "copies": [
+          {"member": "lb2", "reachable": true, "state": "same", "holds": "7-812", "ageSeconds": 4},
+          {"member": "lb3", "state": "behind", "holds": "3-9", "ageSeconds": 518400, "bytesBehind": 512},
+          {"member": "lb4", "reachable": true, "state": "none", "holds": null, "ageSeconds": null}]},
+       {"name": "old", "live": "lb3", "serving": false},
+       {"name": "new", "live": null}]
+      """;
+
+  @Test
+  void dataStatusHasOneRowPerReplica() throws IOException {
+    assertThat(
+            DatasetText.formatStatus(
+                new DataStatusResponse(JsonText.parse("{\"sets\": " + SETS + "}"))))
+        .isEqualTo(
+            """
+            www: live on lb1, newest snapshot 7-812 taken at 2026-01-01T12:04:10Z
+              live from 3-9, 40 s old
+
+            MEMBER             UP  REPLICA  GENERATION                   AGE  BYTES BEHIND
+            lb2                yes same     7-812                        4 s             0
+            lb3                NO  behind   3-9                      6 d 0 h           512
+            lb4                yes none     -                              -             0
+            ! Preserved copy on this host: www.lost-3
+
+            old: NOT LIVE, was last live on lb3
+
+            new: NOT STARTED. Move leadership to the host with the data. On that host, run:
+              ssyncdctl data start new
+            """);
+  }
+
+  @Test
+  void statusShowsTheAgeOfEachReplica() throws IOException {
+    assertThat(
+            StatusText.of(
+                new DaemonResponse(0, (ObjectNode) JsonText.parse("{\"data\": " + SETS + "}")),
+                Instant.EPOCH,
+                10,
+                Verbosity.NORMAL))
+        .containsIgnoringWhitespaces(
+            "Dataset www: live on lb1; lb2 up to date, 4 s old; lb3 behind, 6 d 0 h old,"
+                + " unreachable;",
+            "lb4 has no replica",
+            "Dataset new: NOT STARTED");
+  }
+
+  @Test
+  void dryRunOfDropPrintsWouldDestroy() throws IOException {
+    assertThat(
+            DatasetText.formatDropResult(
+                new DataActionResponse(
+                    JsonText.parse("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}"))))
+        .isEqualTo("would destroy t/c/x\n");
+  }
+}

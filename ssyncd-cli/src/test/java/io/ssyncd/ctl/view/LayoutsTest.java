@@ -1,0 +1,532 @@
+package io.ssyncd.ctl.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.SearchResponse;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.TopResponse;
+import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.records.FindCommand;
+import io.ssyncd.ctl.records.HistoryCommand;
+import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.node.WarningCode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import org.junit.jupiter.api.Test;
+
+/** Every text for people fits 80 columns, whatever names and numbers there are. */
+class LayoutsTest {
+  private static final Instant NOW = Instant.parse("2026-01-01T12:00:00Z");
+  private static final String LONG =
+      "balancer-of-the-northern-data-centre.example.org-" + "x".repeat(14);
+  private static final String WIDE = "商店".repeat(30);
+  private static final String EVIL = "shop\u001b[2J\u202e\n";
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private static ObjectNode healthy(int members, int farms) {
+    ObjectNode status = JSON.objectNode();
+    status.put("version", 1).put("node", "lb1").put("role", "leader").put("state", "INGESTING");
+    status.put("at", NOW.toString());
+    status.put("stateSince", "2026-01-01T08:58:00.123Z").put("leader", "lb1");
+    status.put("term", 3).put("epoch", 88).put("quorum", true).put("inSync", true);
+    status.put("commitIndex", 912).put("appliedIndex", 912).put("digest", "9f00000000000000");
+    ArrayNode all = status.putArray("members");
+    for (int i = 1; i <= members; i++) {
+      all.addObject()
+          .put("name", "lb" + i)
+          .put("address", "10.0.0." + i + ":7777")
+          .put("witness", false)
+          .put("voter", true)
+          .put("role", i == 1 ? "leader" : "follower")
+          .put("reachable", true)
+          .put("appliedIndex", 912)
+          .put("lagEntries", 0)
+          .put("lagMs", 0)
+          .put("clockOffsetMs", 0.4)
+          .put("state", i == 1 ? "INGESTING" : "FOLLOWER");
+    }
+    ObjectNode sessions = status.putObject("sessions");
+    ObjectNode http = sessions.putObject("http");
+    sessions.putObject("recent");
+    ArrayNode sinks = status.putArray("sinks");
+    ArrayNode sources = status.putArray("sources");
+    for (int i = 1; i <= farms; i++) {
+      http.put("f" + i, 1000 * i);
+      sink(sinks.addObject(), "f" + i);
+      source(sources.addObject(), "f" + i);
+    }
+    status.putArray("warnings");
+    status.putArray("failovers");
+    return status;
+  }
+
+  private static void sink(ObjectNode sink, String farm) {
+    sink.put("kind", "http").put("scope", farm).put("state", "VERIFIED");
+    sink.put("stateSince", NOW.toString()).put("lastWrite", "2026-01-01T11:56:00Z");
+    sink.putNull("lastError");
+    sink.putArray("lastReport")
+        .addObject()
+        .put("kind", "http")
+        .put("scope", farm)
+        .put("applied", 1)
+        .put("unchanged", 2)
+        .put("removed", 3)
+        .put("refused", 4)
+        .put("mismatched", 5);
+  }
+
+  private static void source(ObjectNode source, String farm) {
+    source.put("kind", "http").put("scope", farm).put("started", true);
+    source.put("ingesting", true).put("connected", true).put("events", 12).put("notAdopted", 0);
+  }
+
+  /** The same with the longest names and largest numbers that there can be. */
+  private static ObjectNode extreme() {
+    ObjectNode status = healthy(25, 40);
+    status.put("node", LONG).put("leader", LONG).put("inSync", false);
+    status.put("term", Long.MAX_VALUE).put("epoch", Long.MAX_VALUE);
+    status.put("appliedIndex", Long.MAX_VALUE);
+    for (int i = 0; i < 25; i++) {
+      ObjectNode member = (ObjectNode) status.path("members").get(i);
+      member.put("name", i == 0 ? LONG : i + LONG).put("reachable", i % 2 == 0);
+      member.put("address", "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535");
+      member.put("appliedIndex", Long.MAX_VALUE).put("lagEntries", Long.MAX_VALUE);
+      member.put("lagMs", Long.MAX_VALUE).put("clockOffsetMs", 1e12);
+    }
+    String[] names = {LONG + LONG, WIDE, EVIL};
+    for (String name : names) {
+      ((ObjectNode) status.path("sessions").path("http")).put(name, 2_000_000_000L);
+      ObjectNode sink = ((ArrayNode) status.path("sinks")).addObject();
+      sink(sink, name);
+      sink.put("lastError", "the socket of " + name + " cannot be reached ".repeat(5));
+      ((ObjectNode) sink.path("lastReport").get(0)).put("applied", Long.MAX_VALUE);
+      ObjectNode source = ((ArrayNode) status.path("sources")).addObject();
+      source(source, name);
+      source.put("events", Long.MAX_VALUE).put("connected", false).put("notAdopted", 1 << 30);
+    }
+    ((ObjectNode) status.path("sessions").path("recent")).put("T".repeat(200), Long.MAX_VALUE);
+    for (WarningCode code : WarningCode.values()) {
+      ((ArrayNode) status.path("warnings"))
+          .addObject()
+          .put("code", code.word())
+          .put("text", "something about " + EVIL + " is wrong, and it takes many words to say so");
+    }
+    status.putArray("awaited").add(LONG).add(WIDE).add(EVIL).add("lb4");
+    ObjectNode keepalived = status.putObject("keepalived");
+    keepalived.put("vip", "here").put("track", 100).put("trackWhy", "written ".repeat(20));
+    keepalived.putObject("instances").put("VI_" + LONG, "MASTER");
+    status
+        .putObject("materialise")
+        .putArray("sinks")
+        .addObject()
+        .put("kind", "http")
+        .put("scope", LONG)
+        .put("lagEntries", Long.MAX_VALUE)
+        .put("paused", "traffic ".repeat(20));
+    return status;
+  }
+
+  private static String text(ObjectNode status, int exit) {
+    return StatusText.of(new DaemonResponse(exit, status), NOW, 10, Verbosity.NORMAL);
+  }
+
+  private static ObjectNode member(ObjectNode status, int index) {
+    return (ObjectNode) status.path("members").get(index);
+  }
+
+  /** Three members that report their readiness. */
+  private static ObjectNode ready() {
+    ObjectNode status = healthy(3, 1);
+    for (int i = 0; i < 3; i++) {
+      member(status, i).putObject("readiness").put("state", "ready").putArray("subjects");
+    }
+    return status;
+  }
+
+  private static ObjectNode problem(ObjectNode status, int index, String subject, String impact) {
+    ObjectNode readiness = member(status, index).withObject("readiness").put("state", "not-ready");
+    return readiness
+        .withArray("subjects")
+        .addObject()
+        .put("subject", subject)
+        .put("impact", impact);
+  }
+
+  private static String headline(ObjectNode status, int exit) {
+    return StatusHeadline.of(new DaemonResponse(exit, status));
+  }
+
+  @Test
+  void headlinePromisesLosslessFailoverOnlyWhenAllMembersAreReady() {
+    assertThat(headline(ready(), ExitCode.OK)).contains("lose nothing");
+    assertThat(headline(healthy(2, 0), ExitCode.OK)).contains("too small");
+    assertThat(headline(healthy(3, 0), ExitCode.OK)).contains("does not report readiness");
+    ObjectNode planned = ready();
+    problem(planned, 1, "http f1", "state-lost").put("deliberate", true);
+    assertThat(headline(planned, ExitCode.OK)).contains("known costs");
+  }
+
+  @Test
+  void degradedHeadlineDistinguishesOutageFromLostStickiness() {
+    ObjectNode status = ready();
+    problem(status, 1, "http f1", "state-lost");
+    assertThat(headline(status, ExitCode.DEGRADED))
+        .startsWith("DEGRADED: A failover to lb2 would move some clients")
+        .contains("Ready to take over: lb3.");
+    problem(status, 1, "nft", "outage");
+    assertThat(headline(status, ExitCode.DEGRADED)).contains("lb2 would make client requests fail");
+    problem(status, 1, "maintenance", "outage");
+    member(status, 2).put("reachable", false);
+    assertThat(headline(status, ExitCode.DEGRADED))
+        .contains("lb2 is in maintenance mode", "lb3 is unreachable", "another failure")
+        .doesNotContain("requests fail");
+  }
+
+  @Test
+  void noQuorumHeadlineDistinguishesBlockedPortFromMissingVoters() {
+    ObjectNode status = ready().put("quorum", false);
+    assertThat(headline(status, ExitCode.NO_QUORUM))
+        .startsWith("NO QUORUM")
+        .contains("cluster port");
+    member(status, 1).put("reachable", false);
+    member(status, 2).put("reachable", false);
+    assertThat(headline(status, ExitCode.NO_QUORUM)).contains("Too few voters");
+  }
+
+  @Test
+  void standbyWithStrictGateShowsVipHolderAndHidesExpectedVrrpFault() {
+    ObjectNode status = ready().put("node", "lb2");
+    member(status, 0).put("holdsVip", true).put("lastContactMs", 2500);
+    ObjectNode keepalived = status.putObject("keepalived").put("vip", "elsewhere");
+    keepalived.put("track", -254).put("trackWhy", "another member leads");
+    keepalived.putObject("instances").put("VI_1", "FAULT");
+    assertThat(text(status, ExitCode.OK))
+        .contains("VIP      on lb1")
+        .containsPattern("lb1 +leader +ready +2 s ago")
+        .doesNotContain("FAULT", "-254");
+    keepalived.put("track", 0);
+    assertThat(text(status, ExitCode.OK)).contains("FAULT for VI_1");
+  }
+
+  @Test
+  void longAddressesAreNotCut() {
+    String address = "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535";
+    assertThat(MembersText.of(new ClusterView(extreme()).members())).contains(address);
+    assertThat(text(extreme(), ExitCode.DEGRADED)).contains(address);
+  }
+
+  @Test
+  void topSumsAllNftMapsAndShowsMarkColumn() {
+    ObjectNode top = healthy(3, 0);
+    top.putArray("feeds").addObject().put("kind", "nft").put("scope", "*").put("connected", true);
+    top.putArray("scopes")
+        .addObject()
+        .put("kind", "nft")
+        .put("scope", "ip a b")
+        .put("records", 100);
+    top.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
+    assertThat(
+            TopText.of(
+                new TopResponse(top),
+                ReplicationRates.between(new TopResponse(top), new TopResponse(top)),
+                24))
+        .containsPattern("nft \\(all maps\\) +100 ")
+        .contains(" MARK ");
+  }
+
+  private static void assertFits80Columns(String text) {
+    assertThat(text.lines())
+        .allSatisfy(
+            line -> {
+              assertThat(ColumnText.displayWidth(line)).as(line).isLessThanOrEqualTo(80);
+              assertThat(line.chars().noneMatch(Character::isISOControl)).as(line).isTrue();
+            });
+  }
+
+  @Test
+  void healthyStatusFitsOneScreenAndHidesRaftDetails() {
+    String text = text(healthy(3, 1), ExitCode.OK);
+
+    assertThat(text)
+        .startsWith("HEALTHY: ")
+        .contains("Leader   lb1", "1 more member may fail")
+        .containsPattern("http f1 +1000 OK")
+        .doesNotContain("INGESTING", "VERIFIED", "FOLLOWER", "term", "epoch", "912", "SINK");
+    assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
+    assertThat(
+            StatusText.of(
+                new DaemonResponse(ExitCode.OK, healthy(3, 1)), NOW, 10, Verbosity.VERBOSE))
+        .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
+    assertFits80Columns(text);
+  }
+
+  @Test
+  void healthyHeadlineMentionsPossibleDatasetLoss() {
+    ObjectNode status = healthy(3, 1);
+    status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
+    assertThat(StatusHeadline.of(new DaemonResponse(ExitCode.OK, status))).contains("lose nothing");
+
+    status.putArray("data").addObject().put("name", "www");
+
+    assertThat(StatusHeadline.of(new DaemonResponse(ExitCode.OK, status)))
+        .contains("datasets lose")
+        .doesNotContain("lose nothing");
+  }
+
+  @Test
+  void statusNamesTheMemberThatBlocksAnUpgrade() {
+    ObjectNode status = healthy(3, 1);
+    status.putArray("awaited").add("lb3");
+
+    assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;");
+  }
+
+  @Test
+  void longestNamesAndLargestNumbersFitIn80Columns() {
+    ObjectNode status = extreme();
+
+    assertFits80Columns(text(status, ExitCode.OK));
+    assertFits80Columns(
+        StatusText.of(
+            new DaemonResponse(ExitCode.DEGRADED, status),
+            NOW,
+            Integer.MAX_VALUE,
+            Verbosity.VERBOSE));
+    assertFits80Columns(MembersText.of(new ClusterView(status).members()));
+    String some = text(status, ExitCode.OK);
+    assertThat(some)
+        .contains("and 15 more; see ssyncdctl members", "more; see ssyncdctl status --all");
+    assertThat(some).as("trouble comes first").contains("NOT CONNECTED");
+  }
+
+  @Test
+  void reportsQuorumAsSafeAtRiskOrLost() {
+    ObjectNode three = healthy(3, 0);
+    ((ObjectNode) three.path("members").get(2)).put("reachable", false);
+    three.put("inSync", false);
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(three)))
+        .startsWith("AT RISK: 2 of 3");
+    assertThat(StatusSummary.describeSync(new StatusResponse(three), ColumnText::abbreviateName))
+        .isEqualTo("NOT IN SYNC: cannot reach lb3");
+
+    ((ObjectNode) three.path("members").get(1)).put("reachable", false);
+    three.put("quorum", false).putNull("leader");
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
+    assertThat(StatusSummary.describeLeader(new StatusResponse(three), ColumnText::abbreviateName))
+        .startsWith("NONE");
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthy(2, 0))))
+        .startsWith("AT RISK");
+    ObjectNode aside = healthy(3, 0);
+    for (String name : new String[] {"lb2", "lb3"}) {
+      aside
+          .withArray("warnings")
+          .addObject()
+          .put("code", "out-of-service")
+          .putObject("fields")
+          .put("member", name);
+    }
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(aside)))
+        .startsWith("AT RISK")
+        .endsWith("2 in maintenance mode");
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthy(5, 0))))
+        .endsWith("; 2 more members may fail");
+  }
+
+  /** A member that was dead for an hour was shown 0 entries behind. */
+  @Test
+  void omitsLagOfUnreachableMember() {
+    ObjectNode status = healthy(3, 0);
+    ((ObjectNode) status.path("members").get(2)).put("reachable", false);
+
+    assertThat(text(status, ExitCode.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
+    assertThat(MembersText.of(new ClusterView(status).members()))
+        .containsPattern("lb3 .* NO +912 +- +- ");
+  }
+
+  @Test
+  void slightlyLaggingMemberIsNotReportedAsOutOfSync() {
+    ObjectNode status = healthy(3, 0).put("inSync", false);
+    ((ObjectNode) status.path("members").get(1)).put("lagEntries", 2);
+
+    assertThat(StatusSummary.describeSync(new StatusResponse(status), ColumnText::abbreviateName))
+        .contains("lb2")
+        .doesNotContain("NOT IN SYNC");
+  }
+
+  @Test
+  void warningIsFollowedByAdvice() {
+    ObjectNode status = healthy(2, 0);
+    ((ArrayNode) status.path("warnings"))
+        .addObject()
+        .put("code", "two-nodes")
+        .put("text", "two voters");
+
+    assertThat(text(status, ExitCode.OK))
+        .endsWith(
+            "! two-nodes: two voters\n"
+                + "  -> Add a witness: ssyncdctl member add NAME HOST:PORT --witness\n");
+  }
+
+  @Test
+  void topFitsTheTerminalWithExtremeValues() {
+    ObjectNode top = extreme();
+    top.put("changes", Long.MAX_VALUE).put("moreBackends", 7);
+    top.set("feeds", top.path("sources"));
+    ArrayNode scopes = top.putArray("scopes");
+    scopes.addObject().put("kind", "http").put("scope", LONG + LONG).put("records", Long.MAX_VALUE);
+    scopes.addObject().put("kind", "http").put("scope", "f1").put("records", 5);
+    ArrayNode backends = top.putArray("backends");
+    for (int i = 0; i < 50; i++) {
+      backends
+          .addObject()
+          .put("scope", WIDE)
+          .put("listener", 4294967295L)
+          .put("service", 4294967295L)
+          .put("port", 65535)
+          .put("serviceName", i % 2 == 0 ? WIDE : EVIL)
+          .put("serviceHere", i % 3 != 0)
+          .put("backend", 4294967295L)
+          .put("backendPort", 65535)
+          .put("address", "2001:db8:1234:5678:9abc:def0:1234:5678")
+          .put("sessions", Long.MAX_VALUE);
+    }
+    for (int i = 0; i < 5; i++) {
+      ((ArrayNode) top.path("failovers"))
+          .addObject()
+          .put("at", NOW.toString())
+          .put("from", LONG)
+          .put("to", LONG + i)
+          .put("leaderlessMs", 310)
+          .put("verifiedMs", 700)
+          .put("ingestingMs", 820);
+    }
+    ReplicationRates rates =
+        new ReplicationRates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
+    for (int lines : new int[] {24, 50, 1000}) {
+      String text = TopText.of(new TopResponse(top), rates, lines);
+      assertFits80Columns(text);
+      assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
+      if (lines >= 30) {
+        assertThat(text.lines()).hasSizeLessThanOrEqualTo(lines);
+      }
+    }
+  }
+
+  @Test
+  void topOfSmallClusterFitsIn24Lines() {
+    ObjectNode top = healthy(3, 2);
+    top.set("feeds", top.path("sources"));
+    top.putArray("scopes");
+    top.putArray("backends")
+        .addObject()
+        .put("scope", "f1")
+        .put("listener", 0)
+        .put("service", 1)
+        .put("port", 443)
+        .put("serviceName", "web")
+        .put("serviceHere", true)
+        .put("backend", 0)
+        .put("address", "10.1.1.1")
+        .put("backendPort", 8080)
+        .put("sessions", 500);
+    ObjectNode later = top.deepCopy();
+    later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
+    ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
+    ReplicationRates rates = ReplicationRates.between(new TopResponse(top), new TopResponse(later));
+
+    String text = TopText.of(new TopResponse(later), rates, 24);
+    assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
+    assertThat(text)
+        .contains("10.0 log entries")
+        .contains("http f1")
+        .containsPattern("(?m)^f1 +443 +web +10.1.1.1:8080 +500$");
+    assertThat(rates.events().get("http f1")).isEqualTo(10.0);
+  }
+
+  @Test
+  void rateIsZeroWhenCounterDecreases() {
+    ObjectNode before = healthy(1, 0);
+    ObjectNode after =
+        healthy(1, 0).put("appliedIndex", 1).put("at", NOW.plusSeconds(1).toString());
+    before.putArray("feeds");
+    after.putArray("feeds");
+
+    assertThat(ReplicationRates.between(new TopResponse(before), new TopResponse(after)).entries())
+        .isZero();
+  }
+
+  @Test
+  void findOutputShowsBackendAndFitsIn80Columns() {
+    ObjectNode found = JSON.objectNode();
+    found.putObject("log").put("from", 100).put("to", 912);
+    ObjectNode match = found.putArray("matches").addObject();
+    match.put("kind", "http").put("scope", EVIL + LONG).put("listener", 0).put("service", 1);
+    match.putNull("key").put("name", "0a1b2c3d").put("backend", 2).put("address", "10.1.1.3");
+    match.put("lastAccessMs", 1_767_225_600_000L);
+    match.putObject("since").put("index", 120).put("at", NOW.toString()).put("certain", false);
+    match.putObject("latest").put("index", 130).put("at", NOW.toString());
+    String text = FindCommand.formatMatches(new SearchResponse(found));
+    assertFits80Columns(text);
+    assertThat(text.replaceAll("\\s+", " "))
+        .contains(
+            "session 0a1b2c3d (secret key hidden)", "listener #0, service #1", "backend 10.1.1.3,")
+        .contains("at log index 120", "possibly before index 100", "updated at index 130");
+
+    match.putObject("since").putNull("index").putNull("at").put("certain", true);
+    assertThat(FindCommand.formatMatches(new SearchResponse(found)).replaceAll("\\s+", " "))
+        .contains("assigned before log index 100");
+  }
+
+  @Test
+  void historyOutputFitsIn80Columns() {
+    ObjectNode history = JSON.objectNode();
+    history.putObject("log").put("from", 100).put("to", 912);
+    ObjectNode record = history.putArray("records").addObject();
+    record.put("kind", "recent").put("scope", "T".repeat(200)).put("address", "10.0.0.7");
+    record.put("held", false).put("older", 3);
+    ArrayNode changes = record.putArray("changes");
+    ObjectNode put =
+        changes.addObject().put("index", 120).put("at", NOW.toString()).put("op", "put");
+    put.put("ttl", 64).put("lastSeenMs", 1_767_225_600_000L);
+    put.putArray("stampsMs").add(1_767_225_600_000L);
+    changes.addObject().put("index", 130).put("at", NOW.toString()).put("op", "clear");
+    String text = HistoryCommand.formatHistory(new SearchResponse(history));
+
+    assertThat(text).contains("index 100 to 912", "3 older", "no longer exists");
+    assertFits80Columns(text);
+  }
+
+  @Test
+  void sessionTextShowsServiceNameAndBackendAddress() {
+    ObjectNode session = JSON.objectNode().put("kind", "http").put("scope", "shop");
+    session.put("listener", 0).put("service", 1).put("port", 443).put("serviceName", "web");
+    session.put("serviceHere", true).put("key", "abc").put("backend", 0);
+    session.put("address", "10.0.0.11").put("backendPort", 8080).put("backendHere", true);
+    assertThat(RecordText.describeLocationAndKey(new RecordView(session)))
+        .isEqualTo("http shop, port 443, service web, key abc");
+    assertThat(RecordText.describeValue(new RecordView(session)))
+        .startsWith("backend 10.0.0.11:8080, last used ");
+
+    session.putNull("serviceName").put("address", "2001:db8::1");
+    assertThat(RecordText.describeLocationAndKey(new RecordView(session)))
+        .contains("port 443, service #1, ");
+    assertThat(RecordText.describeValue(new RecordView(session)))
+        .startsWith("backend [2001:db8::1]:8080, ");
+
+    session.putNull("backendPort").put("backendHere", false);
+    assertThat(RecordText.describeValue(new RecordView(session)))
+        .startsWith("backend 2001:db8::1 (not on this host), ");
+
+    session.put("service", 195948557).put("serviceHere", false);
+    assertThat(RecordText.describeLocationAndKey(new RecordView(session)))
+        .contains("port 443, service #195948557 (not on this host), ");
+  }
+}

@@ -1,0 +1,99 @@
+package io.ssyncd.ctl.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class WarningsTextTest {
+  private static Warning warning(String code, String text, String member, String subject) {
+    return new Warning(code, text, Map.of("member", member, "subject", subject));
+  }
+
+  private static JsonNode json(String text) throws IOException {
+    return new ObjectMapper().readTree(text.replace('\'', '"'));
+  }
+
+  @Test
+  void aMissingNftablesTableIsOneGroupWithOnePieceOfAdvice() {
+    List<Warning> warnings =
+        List.of(
+            warning("not-ready", "lb1 is not ready", "lb1", "nft"),
+            warning("sink-partial", "100 were refused", "lb1", "nft"),
+            warning("nft-map-missing", "no map clients", "lb1", "nft"),
+            warning("nft-map-missing", "no set backends", "lb1", "nft"),
+            warning("not-ready", "lb2 is not ready", "lb2", "nft"));
+
+    assertThat(render(WarningsJson.encode(warnings)))
+        .isEqualTo(
+            """
+
+            ! nft-map-missing: no map clients
+              + nft-map-missing: no set backends
+              + not-ready: lb1 is not ready
+              + sink-partial: 100 were refused
+              -> Load the rules with nft -f FILE. Compare nft list maps with nft.maps.
+            ! not-ready: lb2 is not ready
+              -> On that member, load the nftables rules; check ip_forward and nft.enabled.
+            """);
+  }
+
+  @Test
+  void groupsTheWarningsOfAnOldDaemonByCodeAndAddsAdvice() throws IOException {
+    JsonNode old =
+        json(
+            "[{'code':'lag','text':'lb2'},{'code':'sink-failed','text':'x'},{'code':'lag','text':'lb3'}]");
+
+    assertThat(render(old))
+        .isEqualTo(
+            """
+
+            ! lag: lb2
+              + lag: lb3
+              -> Check that host's disk and load.
+            ! sink-failed: x
+              -> Check that Pound runs or the rules are loaded. The write is retried.
+            """);
+  }
+
+  @Test
+  void showsAdviceSentByANewerDaemon() throws IOException {
+    assertThat(render(json("[{'code':'later','text':'x','advice':'Do this.'}]")))
+        .isEqualTo("\n! later: x\n  -> Do this.\n");
+  }
+
+  @Test
+  void countsMembersInMaintenanceByWarningFieldNotText() throws IOException {
+    String status =
+        "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
+            + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";
+
+    assertThat(
+            StatusSummary.describeQuorum(
+                new StatusResponse(json(status.formatted(",'fields':{'member':'b'}")))))
+        .endsWith("1 in maintenance mode");
+    assertThat(
+            StatusSummary.describeQuorum(
+                new StatusResponse(json(status.formatted(",'fields':{'member':'c'}")))))
+        .doesNotContain("maintenance");
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(json(status.formatted("")))))
+        .as("a 1.0.0 daemon sends no fields")
+        .endsWith("1 in maintenance mode");
+  }
+
+  private static String render(JsonNode warnings) {
+    return WarningsText.of(
+        new ClusterView(JsonNodeFactory.instance.objectNode().set("warnings", warnings))
+            .warnings());
+  }
+}

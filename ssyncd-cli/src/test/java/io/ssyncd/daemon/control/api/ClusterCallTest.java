@@ -1,0 +1,40 @@
+package io.ssyncd.daemon.control.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.daemon.control.RecordingReply;
+import io.ssyncd.log.LogUnavailableException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** Waiting for a change of leader. */
+class ClusterCallTest {
+  private final CompletableFuture<Void> transfer = new CompletableFuture<>();
+
+  @Test
+  void transferWithDatasetsSendsProgressUntilItFinishes() {
+    RecordingReply heard =
+        new RecordingReply() {
+          @Override
+          public void flush() {
+            transfer.completeExceptionally(new LogUnavailableException("lb2 has no copy"));
+          }
+        };
+    assertThatThrownBy(
+            () -> ClusterCall.awaitLeadershipTransfer(transfer, Duration.ofMinutes(2), heard))
+        .isInstanceOf(LogUnavailableException.class)
+        .hasMessage("lb2 has no copy");
+    assertThat(heard.items).hasSize(1);
+  }
+
+  @Test
+  void transferWithoutDatasetsSendsNoProgress() throws Exception {
+    RecordingReply heard = new RecordingReply();
+    ClusterCall.awaitLeadershipTransfer(
+        transfer.completeOnTimeout(null, 1200, TimeUnit.MILLISECONDS), Duration.ZERO, heard);
+    assertThat(heard.items).isEmpty();
+  }
+}

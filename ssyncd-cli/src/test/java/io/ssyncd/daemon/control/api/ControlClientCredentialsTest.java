@@ -1,0 +1,226 @@
+package io.ssyncd.daemon.control.api;
+
+import static io.ssyncd.daemon.control.FakeLocalRecordView.UNNAMED;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.WEB;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.session;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.daemon.control.ControlClientProcess;
+import io.ssyncd.daemon.control.ControlDispatcher;
+import io.ssyncd.daemon.control.TestFarm;
+import io.ssyncd.daemon.control.socket.ControlSockets;
+import io.ssyncd.daemon.data.NoDatasetsHandler;
+import io.ssyncd.daemon.files.NoFileSetsHandler;
+import io.ssyncd.daemon.legacy.LegacyCompatibility;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.SessionKey;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Who may what at the control sockets: every verb, asked for by processes of other users and
+ * groups, comes out as docs/guides/access.md has it.
+ */
+@Timeout(120)
+class ControlClientCredentialsTest {
+  private static final Path PAGE = Path.of("..", "docs", "guides", "access.md");
+  private static final String PASSWORD = "YWxpY2U6c2VjcmV0";
+  private static final String OTHER_USER_ID = "54321";
+
+  /** Groups that no host has, by their numbers, and what names them. */
+  private static final Map<String, String> GROUPS = new LinkedHashMap<>();
+
+  static {
+    GROUPS.put("secrets", "54001");
+    GROUPS.put("group", "54002");
+    GROUPS.put("viewers", "54003");
+  }
+
+  /** In the order of the columns. */
+  private static final List<Process> CLIENT_PROCESSES = new ArrayList<>();
+
+  @TempDir static Path dir;
+  private static Path socket;
+  private static volatile boolean passwords;
+  private static SyncNode node;
+  private static ControlDispatcher verbs;
+  private static ControlSockets sockets;
+
+  @BeforeAll
+  static void start() throws Exception {
+    assumeTrue(
+        System.getProperty("user.name").equals("root"),
+        "SKIPPED: only root can ask as other users who may what");
+    // JUnit makes it for its user alone.
+    Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
+    socket = dir.resolve("run").resolve("s.sock");
+    StringBuilder text = new StringBuilder("ssyncd { node = a, data-dir = \"" + dir + "\"\n");
+    text.append(
+        "cluster { tls { enabled = false }, members { a { address = \"127.0.0.1:1\" } } }\n");
+    text.append("control { socket = \"").append(socket).append("\"\n");
+    GROUPS.forEach((key, group) -> text.append(key + " = \"" + group + "\"\n"));
+    Settings settings = SettingsFile.parse(text.append("} }").toString(), "test");
+
+    node =
+        new TestFarm(
+                List.of(session(UNNAMED, PASSWORD, 0), session(WEB, "ann", 0)),
+                ControlClientCredentialsTest::isSecret)
+            .start(dir.resolve("data"));
+    verbs = new ControlDispatcher(node, () -> {});
+    verbs.register(new LegacyCompatibility(settings, node).handlersByName());
+    verbs.register(NoFileSetsHandler.handlersByName());
+    verbs.register(NoDatasetsHandler.handlersByName());
+    // The daemon's own, which has the configuration file.
+    verbs.register(Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
+    sockets = new ControlSockets(settings.control(), verbs);
+    sockets.start();
+
+    copyClasses();
+    CLIENT_PROCESSES.add(startClientProcess("0", "0"));
+    for (String group : GROUPS.values()) {
+      CLIENT_PROCESSES.add(startClientProcess(OTHER_USER_ID, group));
+    }
+    CLIENT_PROCESSES.add(startClientProcess(OTHER_USER_ID, OTHER_USER_ID));
+  }
+
+  private static boolean isSecret(SessionKey key) {
+    return passwords && key instanceof HttpKey http && http.service() == UNNAMED;
+  }
+
+  @AfterAll
+  static void stop() {
+    CLIENT_PROCESSES.forEach(Process::destroy);
+    if (sockets != null) {
+      sockets.close();
+    }
+    if (node != null) {
+      node.close();
+    }
+  }
+
+  @Test
+  void commandPermissionsMatchTheAccessGuide() throws Exception {
+    passwords = false;
+    Map<String, String> requests = new LinkedHashMap<>();
+    verbs
+        .commandNames()
+        .forEach(verb -> requests.put("`" + verb + "`", "{\"verb\":\"" + verb + "\"}"));
+    String table = table(requests);
+
+    passwords = true;
+    requests.clear();
+    requests.put("`show` with `--reveal`", "{\"verb\":\"show\",\"kind\":\"http\",\"reveal\":true}");
+    requests.put("`find` by key", "{\"verb\":\"find\",\"who\":\"" + PASSWORD + "\"}");
+    requests.put("`history` by key", "{\"verb\":\"history\",\"who\":\"" + PASSWORD + "\"}");
+    requests.put(
+        "`purge` by key", "{\"verb\":\"purge\",\"dryRun\":true,\"key\":\"" + PASSWORD + "\"}");
+    requests.put("`snapshot-save`", "{\"verb\":\"snapshot-save\"}");
+    requests.put("`snapshot-restore`", "{\"verb\":\"snapshot-restore\"}");
+    requests.put("`import`", "{\"verb\":\"import\"}");
+
+    assertThat(Files.readString(PAGE)).contains(table).contains(table(requests));
+  }
+
+  /** Who has a digest can try guesses against it. */
+  @Test
+  void digestIsMaskedForViewersWhenSessionKeysAreSecret() throws Exception {
+    List<String> request = List.of("{\"verb\":\"status\"}");
+    Process viewer = CLIENT_PROCESSES.get(GROUPS.size());
+    passwords = false;
+    assertThat(answers(viewer, request).get(0)).containsPattern("\"digest\":\"[0-9a-f]{16}\"");
+    passwords = true;
+    assertThat(answers(viewer, request).get(0)).containsPattern("\"digest\":\"[0-9a-f]{8}\"");
+    assertThat(answers(CLIENT_PROCESSES.get(0), request).get(0))
+        .containsPattern("\"digest\":\"[0-9a-f]{16}\"");
+  }
+
+  /** Rows of what each may do, as they stand on the page. */
+  private static String table(Map<String, String> requests) throws IOException {
+    List<List<String>> columns = new ArrayList<>();
+    for (Process asker : CLIENT_PROCESSES) {
+      columns.add(answers(asker, requests.values()));
+    }
+    StringBuilder rows = new StringBuilder();
+    int row = 0;
+    for (String what : requests.keySet()) {
+      rows.append("| ").append(what).append(" |");
+      for (List<String> column : columns) {
+        rows.append(wasPermitted(column.get(row)) ? " yes |" : " - |");
+      }
+      rows.append('\n');
+      row++;
+    }
+    return rows.toString();
+  }
+
+  private static List<String> answers(Process asker, Collection<String> requests)
+      throws IOException {
+    Writer to = asker.outputWriter(UTF_8);
+    BufferedReader from = asker.inputReader(UTF_8);
+    List<String> answers = new ArrayList<>();
+    for (String request : requests) {
+      to.write(request + "\n");
+      to.flush();
+      answers.add(from.readLine());
+    }
+    return answers;
+  }
+
+  /** Whatever else was wrong with a request: its verb was not refused to who asked. */
+  private static boolean wasPermitted(String answer) {
+    assertThat(answer).matches("Permission denied|\\{\"(item|exit)\":.*");
+    return answer.startsWith("{") && !answer.startsWith("{\"exit\":77,");
+  }
+
+  private static Process startClientProcess(String user, String group) throws IOException {
+    String java = ProcessHandle.current().info().command().orElseThrow();
+    return new ProcessBuilder(
+            List.of(
+                "setpriv",
+                "--reuid=" + user,
+                "--regid=" + group,
+                "--clear-groups",
+                java,
+                "-XX:TieredStopAtLevel=1",
+                "-XX:-UsePerfData",
+                "-cp",
+                dir.resolve("classes").toString(),
+                ControlClientProcess.class.getName(),
+                socket.toString()))
+        .redirectErrorStream(true)
+        .start();
+  }
+
+  /** Others cannot read those of this build. */
+  private static void copyClasses() throws IOException {
+    for (Class<?> type : List.of(ControlClientProcess.class, ControlAccessRole.class)) {
+      String name = type.getName().replace('.', '/') + ".class";
+      Path copy = dir.resolve("classes").resolve(name);
+      Files.createDirectories(copy.getParent());
+      try (InputStream from = type.getClassLoader().getResourceAsStream(name)) {
+        Files.write(copy, Objects.requireNonNull(from).readAllBytes());
+      }
+    }
+  }
+}

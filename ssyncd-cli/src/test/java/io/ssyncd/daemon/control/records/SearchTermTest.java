@@ -1,0 +1,119 @@
+package io.ssyncd.daemon.control.records;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.ssyncd.daemon.control.FakeLocalRecordView;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.KeyName;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.source.nft.FieldType;
+import io.ssyncd.source.nft.FieldTypes;
+import io.ssyncd.source.nft.NftEntry;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class SearchTermTest {
+  @Test
+  void matchesKeyInTheEscapedFormThatShowPrints() {
+    assertThat(searchTerm("client").matches(http(text("client")))).isTrue();
+    assertThat(searchTerm("Client").matches(http(text("client")))).isFalse();
+    assertThat(searchTerm("zoë").matches(http(text("zoë")))).isTrue();
+    assertThat(searchTerm("zoë").matches(http(new byte[] {'z', 'o', (byte) 0xeb}))).isTrue();
+    assertThat(searchTerm("\\x01a\\xff").matches(http(new byte[] {1, 'a', (byte) 0xff}))).isTrue();
+    assertThat(searchTerm("a\\\\x").matches(http(text("a\\x")))).isTrue();
+    assertThat(searchTerm("C:\\new").matches(http(text("C:\\new")))).isTrue();
+  }
+
+  @Test
+  void matchesSessionByHashedKeyName() {
+    HttpKey key = http(text("client"));
+
+    assertThat(searchTerm(KeyName.of(key)).matches(key)).isTrue();
+    assertThat(searchTerm("hidden-" + KeyName.of(key)).matches(key))
+        .as("as show prints it")
+        .isTrue();
+    assertThat(searchTerm("hidden-00000000").matches(key)).isFalse();
+  }
+
+  @Test
+  void secretKeyMatchesOnlyByHashedNameAndSkipIsReported() {
+    HttpKey secret = http(text("YWxpY2U6c2VjcmV0"));
+    for (String guess : new String[] {"YWxpY2U6c2VjcmV0", "bm9ib2R5Om5vbmU="}) {
+      SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
+      assertThat(SearchTerm.of(guess, masked).matches(secret)).as(guess).isFalse();
+      assertThat(masked.hasSkippedSecrets()).as("told alike, whether it was right").isTrue();
+    }
+    SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
+    assertThat(SearchTerm.of("hidden-" + KeyName.of(secret), masked).matches(secret)).isTrue();
+    assertThat(SearchTerm.of("hidden-00000000", masked).matches(secret)).isFalse();
+    assertThat(SearchTerm.of("10.0.0.7", masked).matches(http(text("10.0.0.7"))))
+        .as("an address is no password, though the service is not known here")
+        .isTrue();
+    assertThat(masked.hasSkippedSecrets()).isFalse();
+  }
+
+  @Test
+  void sameKeyInAnotherServiceHasDifferentHashedName() {
+    Bytes guess = Bytes.utf8("YWxpY2U6c2VjcmV0");
+    assertThat(KeyName.of(new HttpKey("f1", 0, 1, guess)))
+        .isNotEqualTo(KeyName.of(new HttpKey("f1", 0, 0, guess)))
+        .isEqualTo(KeyName.of(new HttpKey("f1", 0, 1, guess)));
+  }
+
+  @Test
+  void matchesRecentEntryByIpAddress() {
+    RecentKey key = new RecentKey("T", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 7));
+
+    assertThat(searchTerm("10.0.0.7").matches(key)).isTrue();
+    assertThat(searchTerm("10.0.0.70").matches(key)).isFalse();
+    byte[] six = new byte[16];
+    six[0] = 0x20;
+    six[15] = 1;
+    assertThat(searchTerm("2000::1").matches(new RecentKey("T", Bytes.of(six)))).isTrue();
+    assertThat(searchTerm("[2000::1]").matches(new RecentKey("T", Bytes.of(six)))).isTrue();
+    assertThat(searchTerm("999.0.0.1").matches(key)).isFalse();
+  }
+
+  @Test
+  void matchesEachAddressOfConcatenatedNftKey() {
+    FieldTypes both = new FieldTypes(List.of(FieldType.IPV4_ADDR, FieldType.IPV4_ADDR));
+    OpaqueKey key = NftEntry.key("ip s m", both, Bytes.of(new byte[] {10, 0, 0, 7, 10, 0, 0, 9}));
+
+    assertThat(searchTerm("10.0.0.7").matches(key)).isTrue();
+    assertThat(searchTerm("10.0.0.9").matches(key)).isTrue();
+    assertThat(searchTerm("10.0.0.7 . 10.0.0.9").matches(key)).isTrue();
+    assertThat(searchTerm("10.0.0.8").matches(key)).isFalse();
+  }
+
+  @Test
+  void cidrRangesAndHostNamesAreNotAddresses() {
+    for (String address : new String[] {"10.0.0.7", "2001:DB8::7", "[::1]", "02:00:00:00:00:07"}) {
+      assertThat(SearchTerm.isAddress(address)).as(address).isTrue();
+    }
+    for (String other : new String[] {"10.0.0.0/24", "999.0.0.1", "localhost", "::1::", "[]", ""}) {
+      assertThat(SearchTerm.isAddress(other)).as(other).isFalse();
+    }
+  }
+
+  @Test
+  void rejectsEmptyOrOversizedSearchTerm() {
+    assertThatIllegalArgumentException().isThrownBy(() -> searchTerm(""));
+    assertThatIllegalArgumentException().isThrownBy(() -> searchTerm("x".repeat(2000)));
+  }
+
+  private static SearchTerm searchTerm(String text) {
+    return SearchTerm.of(text, FakeLocalRecordView.masked(key -> false));
+  }
+
+  private static byte[] text(String text) {
+    return Bytes.utf8(text).toArray();
+  }
+
+  private static HttpKey http(byte[] key) {
+    return new HttpKey("f1", 0, 0, Bytes.of(key));
+  }
+}

@@ -1,0 +1,70 @@
+package io.ssyncd.log.atomix.base;
+
+import java.util.PriorityQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+
+/**
+ * Tracks the last log index applied to the state machine, and completes futures that wait for an
+ * index.
+ */
+public final class AppliedIndex {
+  private final Executor callbackExecutor;
+  private final PriorityQueue<Waiter> waiters = new PriorityQueue<>();
+  private volatile long index;
+  private volatile boolean hasWaiters;
+
+  /**
+   * @param callbackExecutor runs the waiters' callbacks, so that they cannot delay the state
+   *     machine's thread
+   */
+  public AppliedIndex(Executor callbackExecutor) {
+    this.callbackExecutor = callbackExecutor;
+  }
+
+  private record Waiter(long index, CompletableFuture<Long> done) implements Comparable<Waiter> {
+    @Override
+    public int compareTo(Waiter other) {
+      return Long.compare(index, other.index);
+    }
+  }
+
+  public long get() {
+    return index;
+  }
+
+  /** Records a newly applied index. Only the state machine's thread may call this. */
+  public void advanceTo(long newIndex) {
+    index = newIndex;
+    if (hasWaiters) {
+      callbackExecutor.execute(this::completeReadyWaiters);
+    }
+  }
+
+  /** Returns a future that completes with {@code targetIndex} once that index has been applied. */
+  public CompletableFuture<Long> whenApplied(long targetIndex) {
+    CompletableFuture<Long> done = new CompletableFuture<>();
+    synchronized (waiters) {
+      waiters.add(new Waiter(targetIndex, done));
+      hasWaiters = true;
+    }
+    completeReadyWaiters();
+    return done;
+  }
+
+  private void completeReadyWaiters() {
+    while (true) {
+      Waiter first;
+      synchronized (waiters) {
+        waiters.removeIf(waiter -> waiter.done.isDone());
+        first = waiters.peek();
+        if (first == null || first.index > index) {
+          hasWaiters = first != null;
+          return;
+        }
+        waiters.remove();
+      }
+      first.done.complete(first.index);
+    }
+  }
+}

@@ -1,0 +1,103 @@
+package io.ssyncd.log.atomix.base;
+
+import io.ssyncd.log.atomix.disk.RejoinInstructions;
+import io.ssyncd.log.file.AtomicFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A small checksummed file that is replaced atomically and synced to disk. After a power failure,
+ * it has either the old or the new content.
+ */
+public final class ChecksummedFile {
+  private final Path file;
+  private final Path directory;
+  private final int maxBytes;
+
+  /** Refers to the named file in the log directory, without accessing the disk. */
+  public ChecksummedFile(Path directory, String name, int maxBytes) {
+    this.directory = directory;
+    this.file = directory.resolve(name);
+    this.maxBytes = maxBytes;
+  }
+
+  public Path path() {
+    return file;
+  }
+
+  /**
+   * Returns the content, or null if the file does not exist.
+   *
+   * @throws UncheckedIOException if the file is unreadable or corrupt; the message explains how to
+   *     recover
+   */
+  public byte @Nullable [] read() {
+    try {
+      if (Files.size(file) > maxBytes + Integer.BYTES) {
+        throw new IOException(file + " exceeds the size limit of " + maxBytes + " bytes");
+      }
+      ByteBuffer all = ByteBuffer.wrap(Files.readAllBytes(file));
+      if (all.remaining() < Integer.BYTES) {
+        throw new IOException(file + " is truncated after " + all.remaining() + " bytes");
+      }
+      int expected = all.getInt();
+      byte[] content = new byte[all.remaining()];
+      all.get(content);
+      if (checksum(content) != expected) {
+        throw new IOException(file + " is damaged: its checksum is wrong");
+      }
+      return content;
+    } catch (NoSuchFileException e) {
+      return null;
+    } catch (IOException e) {
+      throw new UncheckedIOException(
+          e.getMessage() + ". " + RejoinInstructions.forDirectory(directory), e);
+    }
+  }
+
+  /** Replaces the content atomically, and syncs it to disk. */
+  public void write(byte[] content) {
+    Path tempFile = file.resolveSibling(file.getFileName() + ".new");
+    ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
+    all.putInt(checksum(content)).put(content);
+    try {
+      AtomicFile.replace(file, tempFile, all.array(), AtomicFile.Sync.CONTENT);
+    } catch (IOException e) {
+      throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
+    }
+    syncDirectory();
+  }
+
+  /** Deletes the file if it exists, and syncs the directory. */
+  public void delete() {
+    try {
+      if (Files.deleteIfExists(file)) {
+        syncDirectory();
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(file + " cannot be deleted: " + e.getMessage(), e);
+    }
+  }
+
+  private void syncDirectory() {
+    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+      channel.force(true);
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot sync the directory of " + file + " to disk", e);
+    }
+  }
+
+  private static int checksum(byte[] content) {
+    CRC32C crc = new CRC32C();
+    crc.update(content, 0, content.length);
+    return (int) crc.getValue();
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.log.atomix.base;
+
+import io.ssyncd.log.concurrent.Threads;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stops the local member permanently at the first fatal error. Atomix only logs an exception from
+ * the state machine and continues. A failed snapshot would then be stored as an empty one and
+ * spread to all members, and a failed apply would make this member diverge. Callers therefore throw
+ * an {@link Error}, which Atomix does not catch.
+ */
+public final class FatalErrorHandler {
+  private static final Logger log = LoggerFactory.getLogger(FatalErrorHandler.class);
+
+  private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
+  private final Consumer<String> onHalt;
+
+  /**
+   * @param onHalt called once with the reason, on a dedicated thread
+   */
+  public FatalErrorHandler(Consumer<String> onHalt) {
+    this.onHalt = onHalt;
+  }
+
+  /** Unwinds Atomix's call stack after a fatal error. It has no stack trace or cause. */
+  public static final class HaltedError extends Error {
+    private static final long serialVersionUID = 1L;
+
+    HaltedError(String message) {
+      super(message, null, false, false);
+    }
+  }
+
+  /** Returns why the member halted, or null if it has not halted. */
+  public @Nullable String reason() {
+    return reason.get();
+  }
+
+  /**
+   * Prevents further work after a fatal error.
+   *
+   * @throws HaltedError if the member has halted
+   */
+  public void throwIfHalted() {
+    String message = reason.get();
+    if (message != null) {
+      throw new HaltedError(message);
+    }
+  }
+
+  /**
+   * Halts the member, unless it has already halted.
+   *
+   * @return the error that the caller must throw
+   */
+  public HaltedError halt(String message, Throwable cause) {
+    if (reason.compareAndSet(null, message)) {
+      log.error("The Raft log is halting: {}", message, cause);
+      Threads.startDaemon("ssyncd-log-halt", () -> onHalt.accept(message));
+    }
+    return new HaltedError(message);
+  }
+}

@@ -1,0 +1,87 @@
+package io.ssyncd.log.atomix.base;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+
+/**
+ * Tracks the monotonic time of the last Raft contact with each member, and of the last commit. A
+ * contact is a request from the leader, or a follower's response in the same term as the request.
+ * Thread-safe.
+ */
+public final class LastContactTracker {
+  private final Map<String, Long> lastContactNanos = new ConcurrentHashMap<>();
+  private final LongSupplier nanoTime;
+  private long term;
+  private long commitIndex;
+  private boolean hasCommittedInTerm;
+  private long lastCommitNanos;
+
+  public LastContactTracker() {
+    this(System::nanoTime);
+  }
+
+  /** Creates a tracker with an injectable clock for tests. */
+  public LastContactTracker(LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
+  }
+
+  public void recordContact(String member) {
+    lastContactNanos.put(member, nanoTime.getAsLong());
+  }
+
+  public boolean hadContactWithin(String member, Duration window) {
+    Long at = lastContactNanos.get(member);
+    return at != null && nanoTime.getAsLong() - at <= window.toNanos();
+  }
+
+  /**
+   * Returns whether this member had contact with a majority of the voters within the given time.
+   * This member itself always counts.
+   */
+  public boolean hadQuorumContactWithin(List<String> voters, String self, Duration window) {
+    long contactedVoters =
+        voters.stream()
+            .filter(voter -> voter.equals(self) || hadContactWithin(voter, window))
+            .count();
+    return contactedVoters > voters.size() / 2;
+  }
+
+  /**
+   * Records the commit index reported by the leader of a term.
+   *
+   * @param committedInTerm whether an entry of that term is known to be committed; a reconnected
+   *     member can then report a quorum without waiting for the next commit
+   */
+  public synchronized void recordCommit(long leaderTerm, long index, boolean committedInTerm) {
+    boolean isNewTerm = leaderTerm > term;
+    if (!isNewTerm && (leaderTerm < term || index <= commitIndex)) {
+      return;
+    }
+    term = leaderTerm;
+    commitIndex = index;
+    hasCommittedInTerm = !isNewTerm || committedInTerm;
+    lastCommitNanos = nanoTime.getAsLong();
+  }
+
+  /**
+   * Records this leader's own commit index. The first index of a term may stem from an earlier
+   * term, so it does not count as a commit in this one.
+   */
+  public void leaderCommitted(long leaderTerm, long index) {
+    recordCommit(leaderTerm, index, /* committedInTerm= */ false);
+  }
+
+  /**
+   * Returns whether the leader of the given term committed an entry within the given time.
+   * Heartbeat responses alone do not prove such progress. An idle cluster still commits the
+   * keep-alive entries of the Raft client sessions.
+   */
+  public synchronized boolean hasCommittedWithin(long leaderTerm, Duration window) {
+    return hasCommittedInTerm
+        && leaderTerm == term
+        && nanoTime.getAsLong() - lastCommitNanos <= window.toNanos();
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.log.atomix.base;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks the successful probes in one direction between two members. Times are {@link
+ * System#nanoTime} values. Not thread-safe.
+ */
+public final class ProbeHistory {
+  /** One direction of a link counts as working for this long after a successful probe. */
+  private static final long RECENT_NANOS = Duration.ofMillis(1500).toNanos();
+
+  /**
+   * How long only one direction must work before the link is reported as one-way. After a partition
+   * heals, a direction can need two connection attempts of a second each.
+   */
+  private static final long ONE_WAY_NANOS = Duration.ofMillis(2500).toNanos();
+
+  private boolean hasSucceeded;
+  private long lastSuccessNanos;
+  private long workingSinceNanos;
+
+  public void recordSuccess(long now) {
+    if (!hasRecentSuccess(now)) {
+      workingSinceNanos = now;
+    }
+    hasSucceeded = true;
+    lastSuccessNanos = now;
+  }
+
+  public boolean hasRecentSuccess(long now) {
+    return hasSucceeded && now - lastSuccessNanos <= RECENT_NANOS;
+  }
+
+  /** Returns the time since the last successful probe, or null if no probe has succeeded. */
+  public @Nullable Duration timeSinceLastSuccess(long now) {
+    return hasSucceeded ? Duration.ofNanos(now - lastSuccessNanos) : null;
+  }
+
+  /**
+   * Returns whether probes have succeeded in this direction, but not in the opposite one, for at
+   * least {@link #ONE_WAY_NANOS}.
+   */
+  public boolean isOnlyWorkingDirection(ProbeHistory opposite, long now) {
+    return hasRecentSuccess(now)
+        && lastSuccessNanos - workingSinceNanos >= ONE_WAY_NANOS
+        && (!opposite.hasSucceeded
+            || lastSuccessNanos - opposite.lastSuccessNanos >= ONE_WAY_NANOS);
+  }
+}

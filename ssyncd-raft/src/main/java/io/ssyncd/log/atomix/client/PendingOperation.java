@@ -1,0 +1,64 @@
+package io.ssyncd.log.atomix.client;
+
+import io.atomix.primitive.operation.OperationId;
+import io.ssyncd.log.atomix.base.ProposalResponse;
+import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A Raft command that is queued or in flight in {@link ProposalPipeline}. Only the proposal thread
+ * accesses the mutable fields.
+ */
+public final class PendingOperation {
+  final OperationId operationId;
+  final byte[] payload;
+
+  /**
+   * Whether the operation goes to the front of the queue, because its order relative to queued
+   * proposals does not matter.
+   */
+  final boolean urgent;
+
+  final long deadlineNanos;
+  final CompletableFuture<ProposalResponse.Success> done = new CompletableFuture<>();
+
+  /** The number of times that the command was sent. */
+  int attempts;
+
+  /**
+   * Whether an attempt ended with an unknown outcome, so that the command may already be in the
+   * Raft log.
+   */
+  boolean mayBeAppended;
+
+  private PendingOperation(
+      OperationId operationId, byte[] payload, boolean urgent, Duration timeout) {
+    this.operationId = operationId;
+    this.payload = payload;
+    this.urgent = urgent;
+    this.deadlineNanos = System.nanoTime() + timeout.toNanos();
+  }
+
+  public static PendingOperation proposal(byte[] entry, Duration timeout) {
+    return new PendingOperation(StateMachineService.APPLY, entry, false, timeout);
+  }
+
+  /**
+   * Creates a read barrier. It may overtake queued proposals, because it only needs to follow
+   * entries that were already acknowledged.
+   */
+  public static PendingOperation barrier(Duration timeout) {
+    return new PendingOperation(StateMachineService.BARRIER, new byte[0], true, timeout);
+  }
+
+  /** Creates a membership change, which overtakes queued proposals. */
+  public static PendingOperation membershipChange(MemberListChange change, Duration timeout) {
+    return new PendingOperation(StateMachineService.MEMBERS, change.encode(), true, timeout);
+  }
+
+  boolean isOverdue(long now) {
+    return now - deadlineNanos >= 0;
+  }
+}

@@ -1,0 +1,351 @@
+package io.ssyncd.log.atomix.client;
+
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.base.ProposalResponse;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Queues this member's proposals and submits them through one Raft client session, with at most one
+ * request in flight.
+ *
+ * <p>The cluster applies each command sequence number once, so a command can always be retried
+ * (Ongaro's dissertation, section 6.3). Atomix's sequence counter on the leader is neither
+ * replicated nor synchronised. It can lag with concurrent requests or after a leader change, which
+ * blocks the next command forever. Requests are therefore sent one at a time, and a keep-alive
+ * resets the counter whenever the leader may have changed.
+ *
+ * <p>A command that timed out may still be in a log. Its client session is closed before the next
+ * command is sent, so it is applied either before later commands or never.
+ *
+ * <p>All state except the {@link ProposalQueue} is confined to the proposal thread.
+ */
+public final class ProposalPipeline {
+  private static final Logger log = LoggerFactory.getLogger(ProposalPipeline.class);
+
+  private static final Duration TICK_INTERVAL = Duration.ofMillis(25);
+  private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+  /** A request is retried if no response arrives within this time. */
+  private static final long ATTEMPT_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
+
+  private final ClientSessionRequests requests;
+  private final ScheduledExecutorService thread;
+  private final BooleanSupplier leaderKnown;
+  private final LogCounters counters;
+  private final long keepAliveNanos;
+  private final ProposalQueue queue;
+
+  private @Nullable PendingOperation current;
+  private long clientSessionId;
+  private long clientSessionToClose;
+  private long lastCompletedSequence;
+  private boolean keepAliveNeeded;
+  private boolean inFlight;
+  private Step stepInFlight = Step.OPEN;
+  private long attemptId;
+  private long sentAtNanos;
+  private long lastKeepAliveNanos;
+  private long retryAtNanos;
+
+  /** The type of a Raft client request. */
+  private enum Step {
+    OPEN,
+    KEEP_ALIVE,
+    CLOSE,
+    COMMAND
+  }
+
+  /**
+   * @param requests sends the Raft client requests
+   * @param thread the proposal thread, which the caller shuts down
+   * @param leaderKnown whether a leader is known; no request is sent otherwise
+   * @param maxWaiting the capacity of the queue
+   * @param sessionTimeout the idle time after which the cluster expires the client session
+   */
+  public ProposalPipeline(
+      ClientSessionRequests requests,
+      ScheduledExecutorService thread,
+      BooleanSupplier leaderKnown,
+      LogCounters counters,
+      int maxWaiting,
+      Duration sessionTimeout) {
+    this.requests = requests;
+    this.thread = thread;
+    this.leaderKnown = leaderKnown;
+    this.counters = counters;
+    this.queue = new ProposalQueue(maxWaiting);
+    this.keepAliveNanos = sessionTimeout.toNanos() / 5;
+  }
+
+  /** Starts the periodic task that handles timeouts, retries and keep-alives. */
+  public void start() {
+    var unused =
+        thread.scheduleWithFixedDelay(
+            this::tick, TICK_INTERVAL.toMillis(), TICK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  /**
+   * Queues an operation, and returns a future that completes when the operation is committed and
+   * applied.
+   */
+  public CompletableFuture<ProposalResponse.Success> submit(PendingOperation operation) {
+    switch (queue.offer(operation)) {
+      case ACCEPTED -> execute(this::sendNextRequest);
+      case FULL -> {
+        counters.rejected.increment();
+        operation.done.completeExceptionally(
+            new RejectedExecutionException(
+                "the proposal queue is full (" + queue.size() + " proposals are pending)"));
+      }
+      case CLOSED -> fail(operation, String.valueOf(queue.closeReason()));
+    }
+    return operation.done;
+  }
+
+  /**
+   * Abandons the request in flight to the former leader, and retries as soon as a leader is known.
+   */
+  public void onLeaderChanged() {
+    execute(
+        () -> {
+          keepAliveNeeded = true;
+          abandonRequestInFlight();
+          retryAtNanos = 0;
+          sendNextRequest();
+        });
+  }
+
+  /** Fails all pending operations, and rejects new ones. */
+  public void close(String reason) {
+    queue.close(reason).forEach(operation -> fail(operation, reason));
+    execute(
+        () -> {
+          attemptId++;
+          PendingOperation last = current;
+          current = null;
+          if (last != null) {
+            fail(last, reason);
+          }
+        });
+  }
+
+  private void execute(Runnable task) {
+    try {
+      thread.execute(task);
+    } catch (RejectedExecutionException e) {
+      log.debug("Dropping a task because the proposal thread has stopped.", e);
+    }
+  }
+
+  private void tick() {
+    try {
+      long now = System.nanoTime();
+      queue
+          .removeOverdue(now)
+          .forEach(
+              late ->
+                  failWithTimeout(
+                      late,
+                      "the request timed out in the queue, because a quorum has not confirmed the"
+                          + " earlier requests"));
+      PendingOperation operation = current;
+      if (operation != null && operation.isOverdue(now)) {
+        counters.timedOut.increment();
+        failCurrentOperation(operation, "the request to the leader timed out");
+      }
+      if (inFlight && now - sentAtNanos > ATTEMPT_TIMEOUT_NANOS) {
+        log.debug(
+            "The leader did not respond within {} ms. Retrying the request.",
+            TimeUnit.NANOSECONDS.toMillis(now - sentAtNanos));
+        keepAliveNeeded = true;
+        abandonRequestInFlight();
+      }
+      sendNextRequest();
+    } catch (RuntimeException e) {
+      // An uncaught exception would cancel the periodic task permanently.
+      log.error("The periodic check of pending proposals failed.", e);
+    }
+  }
+
+  private void abandonRequestInFlight() {
+    if (inFlight) {
+      inFlight = false;
+      attemptId++;
+      if (stepInFlight == Step.COMMAND && current != null) {
+        current.mayBeAppended = true;
+      }
+    }
+  }
+
+  /** Sends the next request, if there is one and none is in flight. */
+  private void sendNextRequest() {
+    long now = System.nanoTime();
+    if (inFlight || queue.closeReason() != null || now - retryAtNanos < 0 && retryAtNanos != 0) {
+      return;
+    }
+    if (!leaderKnown.getAsBoolean()) {
+      return;
+    }
+    if (clientSessionToClose != 0) {
+      trackRequest(Step.CLOSE, requests.closeSession(clientSessionToClose));
+    } else if (clientSessionId == 0) {
+      trackRequest(Step.OPEN, requests.openSession());
+    } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
+      trackRequest(Step.KEEP_ALIVE, requests.keepAlive(clientSessionId, lastCompletedSequence));
+    } else {
+      sendNextCommand();
+    }
+  }
+
+  private void sendNextCommand() {
+    if (current == null) {
+      current = queue.poll();
+    }
+    PendingOperation operation = current;
+    if (operation != null) {
+      if (operation.attempts++ > 0) {
+        counters.retried.increment();
+      }
+      trackRequest(
+          Step.COMMAND,
+          requests.sendCommand(
+              clientSessionId,
+              lastCompletedSequence + 1,
+              operation.operationId,
+              operation.payload));
+    }
+  }
+
+  private void trackRequest(Step step, CompletableFuture<ProposalResponse> response) {
+    long sentAttemptId = ++attemptId;
+    inFlight = true;
+    stepInFlight = step;
+    sentAtNanos = System.nanoTime();
+    var unused =
+        response.whenComplete(
+            (received, error) -> {
+              ProposalResponse outcome =
+                  received != null
+                      ? received
+                      : ProposalResponse.Retryable.outcomeUnknown(String.valueOf(error));
+              execute(() -> onResponse(sentAttemptId, step, outcome));
+            });
+  }
+
+  private void onResponse(long sentAttemptId, Step step, ProposalResponse response) {
+    if (sentAttemptId != attemptId) {
+      return;
+    }
+    inFlight = false;
+    if (response instanceof ProposalResponse.Success ok) {
+      onSuccess(step, ok);
+    } else if (response instanceof ProposalResponse.Retryable later) {
+      log.debug(
+          "The Raft client request {} was deferred and will be retried: {}", step, later.reason());
+      keepAliveNeeded = true;
+      retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
+      if (step == Step.COMMAND && later.mayBeAppended() && current != null) {
+        current.mayBeAppended = true;
+      }
+    } else if (response instanceof ProposalResponse.ClientSessionExpired gone) {
+      onClientSessionExpired(step, gone);
+    } else if (response instanceof ProposalResponse.Failure broken) {
+      onFailure(step, broken);
+    }
+    sendNextRequest();
+  }
+
+  private void onSuccess(Step step, ProposalResponse.Success ok) {
+    retryAtNanos = 0;
+    switch (step) {
+      case OPEN -> {
+        clientSessionId = ok.index();
+        lastCompletedSequence = 0;
+        keepAliveNeeded = false;
+        lastKeepAliveNanos = System.nanoTime();
+        counters.clientSessionsOpened.increment();
+        log.debug("Opened Raft client session {}.", clientSessionId);
+      }
+      case CLOSE -> clientSessionToClose = 0;
+      case KEEP_ALIVE -> {
+        keepAliveNeeded = false;
+        lastKeepAliveNanos = System.nanoTime();
+      }
+      case COMMAND -> {
+        lastCompletedSequence++;
+        PendingOperation operation = current;
+        current = null;
+        if (operation != null) {
+          operation.done.complete(ok);
+        }
+      }
+    }
+  }
+
+  private void onClientSessionExpired(Step step, ProposalResponse.ClientSessionExpired gone) {
+    log.debug(
+        "The Raft client request {} failed because its client session was closed: {}",
+        step,
+        gone.reason());
+    if (step == Step.CLOSE) {
+      clientSessionToClose = 0;
+      return;
+    }
+    clientSessionId = 0;
+    PendingOperation operation = current;
+    if (operation != null && operation.mayBeAppended) {
+      // An earlier attempt may have been applied before the client session expired. A retry in a
+      // new session could apply the command twice.
+      current = null;
+      fail(operation, "the Raft client session was closed (" + gone.reason() + ")");
+    }
+  }
+
+  private void onFailure(Step step, ProposalResponse.Failure broken) {
+    log.warn("The Raft client request {} failed: {}", step, broken.reason());
+    retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
+    if (step == Step.COMMAND && current != null) {
+      failCurrentOperation(current, broken.reason());
+    } else if (clientSessionId != 0) {
+      clientSessionToClose = clientSessionId;
+      clientSessionId = 0;
+    }
+  }
+
+  /**
+   * Fails the current operation. If the operation was already sent, its client session is closed
+   * too, so that it cannot be applied after later operations.
+   */
+  private void failCurrentOperation(PendingOperation operation, String reason) {
+    current = null;
+    if (operation.attempts > 0 && clientSessionId != 0) {
+      clientSessionToClose = clientSessionId;
+      clientSessionId = 0;
+      inFlight = false;
+      attemptId++;
+    }
+    fail(operation, reason);
+  }
+
+  private void failWithTimeout(PendingOperation operation, String reason) {
+    counters.timedOut.increment();
+    fail(operation, reason);
+  }
+
+  private static void fail(PendingOperation operation, String reason) {
+    operation.done.completeExceptionally(
+        new LogUnavailableException(
+            operation.mayBeAppended || operation.attempts > 0
+                ? reason + "; the log entry may still be committed later"
+                : reason + "; the log entry was not sent"));
+  }
+}

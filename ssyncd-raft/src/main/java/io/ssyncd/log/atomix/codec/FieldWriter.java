@@ -1,0 +1,65 @@
+package io.ssyncd.log.atomix.codec;
+
+import io.ssyncd.log.LogConfig.MemberAddress;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.SortedMap;
+
+/**
+ * Writes the big-endian fields of ssyncd's own small messages and log entries, for {@link
+ * FieldReader}. Different releases exchange these messages, so any format change needs a new
+ * version number.
+ */
+public final class FieldWriter {
+  private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+
+  public FieldWriter writeU8(int value) {
+    out.write(value);
+    return this;
+  }
+
+  public FieldWriter writeBoolean(boolean value) {
+    return writeU8(value ? 1 : 0);
+  }
+
+  public FieldWriter writeU16(int value) {
+    return writeU8(value >> 8).writeU8(value);
+  }
+
+  public FieldWriter writeI64(long value) {
+    return writeBytes(ByteBuffer.allocate(Long.BYTES).putLong(value).array());
+  }
+
+  /** Writes the bytes without a length prefix. */
+  public FieldWriter writeBytes(byte[] value) {
+    out.writeBytes(value);
+    return this;
+  }
+
+  /** Writes a name as UTF-8 with a one-byte length prefix. */
+  public FieldWriter writeName(String value) {
+    byte[] bytes = value.getBytes(StandardCharsets.UTF_8);
+    if (bytes.length == 0 || bytes.length > 255) {
+      throw new IllegalArgumentException(
+          "a name must have 1 to 255 bytes, but has " + bytes.length);
+    }
+    return writeU8(bytes.length).writeBytes(bytes);
+  }
+
+  /** Writes a member as {@code name | host | port u16 | witness u8}. */
+  public FieldWriter writeMember(String name, MemberAddress at) {
+    return writeName(name).writeName(at.host()).writeU16(at.port()).writeBoolean(at.witness());
+  }
+
+  /** Writes a one-byte member count, followed by the members. */
+  public FieldWriter writeMembers(SortedMap<String, MemberAddress> members) {
+    writeU8(members.size());
+    members.forEach(this::writeMember);
+    return this;
+  }
+
+  public byte[] toByteArray() {
+    return out.toByteArray();
+  }
+}

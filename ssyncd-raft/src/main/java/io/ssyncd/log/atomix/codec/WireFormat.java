@@ -1,0 +1,54 @@
+package io.ssyncd.log.atomix.codec;
+
+import com.esotericsoftware.kryo.Kryo;
+import com.esotericsoftware.kryo.pool.KryoPool;
+import io.atomix.protocols.raft.protocol.TransferRequest;
+import io.atomix.protocols.raft.protocol.TransferResponse;
+import io.atomix.utils.serializer.Namespace;
+import io.atomix.utils.serializer.Serializer;
+
+/**
+ * Serialises Raft messages. Atomix does not register the leadership transfer request and response,
+ * which makes every transfer fail, so this class adds them. Their type IDs are part of the protocol
+ * between releases. Incoming messages are untrusted, see {@link BoundedKryoInput}.
+ */
+public final class WireFormat implements Serializer {
+  private static final int FIRST_OWN_ID = 1000;
+  private static final int TYPE_ID_LIMIT = FIRST_OWN_ID + 2;
+
+  private final Namespace types =
+      Namespace.builder()
+          .register(RaftTypes.PROTOCOL)
+          .nextId(FIRST_OWN_ID)
+          .register(TransferRequest.class)
+          .register(TransferResponse.class)
+          .build("ssyncd");
+
+  private final KryoPool readers =
+      new KryoPool.Builder(
+              () -> BoundedKryoInput.installLengthChecks(types.create(), TYPE_ID_LIMIT))
+          .softReferences()
+          .build();
+
+  private WireFormat() {}
+
+  public static Serializer serializer() {
+    return new WireFormat();
+  }
+
+  @Override
+  public <T> byte[] encode(T message) {
+    return types.serialize(message);
+  }
+
+  @Override
+  @SuppressWarnings("unchecked")
+  public <T> T decode(byte[] bytes) {
+    Kryo kryo = readers.borrow();
+    T message = (T) kryo.readClassAndObject(new BoundedKryoInput(bytes));
+    // Return the Kryo instance to the pool only on success, because a failed read may leave partial
+    // state in it.
+    readers.release(kryo);
+    return message;
+  }
+}

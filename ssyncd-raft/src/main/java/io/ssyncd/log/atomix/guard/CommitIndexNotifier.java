@@ -1,0 +1,106 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.AppendResponse;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends a new commit index to the followers immediately. Atomix sends it only with the next entries
+ * or heartbeat. In an idle cluster, followers and their proposals would therefore lag by half a
+ * heartbeat interval.
+ *
+ * <p>An Atomix heartbeat would delay later entries, so this class sends its own empty append, whose
+ * previous entry is the committed one. A follower that lacks that entry rejects the append and
+ * changes nothing. The response never affects the leader's match indexes. At most one such append
+ * per member is in flight, and a failed one is left to the heartbeats.
+ */
+public final class CommitIndexNotifier {
+  private static final Logger log = LoggerFactory.getLogger(CommitIndexNotifier.class);
+
+  private final RaftContext context;
+  private final BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send;
+
+  /** The latest commit index that was sent to each member. */
+  private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
+
+  private final Set<MemberId> membersInFlight = ConcurrentHashMap.newKeySet();
+  private volatile long latestCommitIndex;
+
+  /**
+   * @param send sends an append request whose response is hidden from Atomix
+   */
+  public CommitIndexNotifier(
+      RaftContext context,
+      BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send) {
+    this.context = context;
+    this.send = send;
+  }
+
+  /** Records the commit index of an append request that is being sent to a member. */
+  void recordSent(MemberId member, long commitIndex) {
+    sentCommitIndexes.put(member, commitIndex);
+  }
+
+  /**
+   * Sends the commit index to the followers that have not received it yet. Called on the Raft
+   * thread after the commit index advances.
+   */
+  public void onCommit() {
+    if (context.getRole() != RaftServer.Role.LEADER) {
+      return;
+    }
+    long index = context.getCommitIndex();
+    latestCommitIndex = index;
+    AppendRequest request = null;
+    for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
+      MemberId name = member.getMember().memberId();
+      if (sentCommitIndexes.getOrDefault(name, 0L) < index && membersInFlight.add(name)) {
+        request = request == null ? buildEmptyAppend(index) : request;
+        sentCommitIndexes.put(name, index);
+        var unused =
+            send.apply(name, request)
+                .whenComplete((response, error) -> onRequestCompleted(name, index, error));
+      }
+    }
+  }
+
+  private void onRequestCompleted(MemberId member, long index, @Nullable Throwable error) {
+    membersInFlight.remove(member);
+    if (error != null) {
+      log.debug(
+          "Cannot send the commit index to {}. The next heartbeat will carry it.", member, error);
+    } else if (latestCommitIndex > index) {
+      context.getThreadContext().execute(this::onCommit);
+    }
+  }
+
+  /**
+   * Builds an empty append that carries the commit index. The committed entry has the current term,
+   * because a leader advances the commit index only to entries of its own term (Raft paper, section
+   * 5.4.2).
+   */
+  private AppendRequest buildEmptyAppend(long index) {
+    return AppendRequest.builder()
+        .withTerm(context.getTerm())
+        .withLeader(context.getCluster().getMember().memberId())
+        .withPrevLogIndex(index)
+        .withPrevLogTerm(context.getTerm())
+        .withEntries(
+            Collections.emptyList()) // This list class is registered with Kryo, unlike the one that
+        // List.of() returns.
+        .withCommitIndex(index)
+        .build();
+  }
+}

@@ -1,0 +1,144 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
+import io.atomix.protocols.raft.cluster.impl.RaftClusterContext;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.ConfigureRequest;
+import io.atomix.protocols.raft.storage.log.entry.ConfigurationEntry;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.ssyncd.log.Durability;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.storage.LogFiles;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the server use the latest Raft configuration in its log, whether committed or not (Raft
+ * paper, section 6). Atomix deviates in three ways. It accepts a configure request from a leader of
+ * any term. It persists a configuration only after the commit, so a restart can revert it. It never
+ * rolls back a change that a new leader's log lacks. Runs on the Raft thread.
+ */
+public final class ConfigurationTracker {
+  private static final Logger log = LoggerFactory.getLogger(ConfigurationTracker.class);
+
+  private final LogConfig config;
+  private final RaftContext context;
+  private final Path file;
+  private final Field configurationField;
+  private long persistedIndex = -1;
+
+  public ConfigurationTracker(LogConfig config, RaftContext context) {
+    this.config = config;
+    this.context = context;
+    this.file = config.directory().resolve(LogFiles.PREFIX + ".conf");
+    try {
+      this.configurationField = RaftClusterContext.class.getDeclaredField("configuration");
+      configurationField.setAccessible(true);
+    } catch (NoSuchFieldException e) {
+      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
+    }
+  }
+
+  public boolean hasConfiguration() {
+    return context.getCluster().getConfiguration() != null;
+  }
+
+  /**
+   * Returns the Raft configuration for a new cluster, in which all configured members are voters.
+   */
+  public Configuration initialConfiguration() {
+    Instant now = Instant.now();
+    Set<RaftMember> members =
+        config.members().keySet().stream()
+            .map(name -> new DefaultRaftMember(MemberId.from(name), RaftMember.Type.ACTIVE, now))
+            .collect(Collectors.toSet());
+    return new Configuration(0, 0, now.toEpochMilli(), members);
+  }
+
+  public void adopt(Configuration configuration) {
+    context.getCluster().configure(configuration);
+    persist();
+  }
+
+  /**
+   * Rolls back to the current leader's configuration if that is older than the local one, because
+   * the leader's log lacks the newer change. Atomix would ignore the older configuration.
+   */
+  void rollBackTo(ConfigureRequest request) {
+    Configuration now = context.getCluster().getConfiguration();
+    if (now == null || request.term() != context.getTerm() || request.index() >= now.index()) {
+      return;
+    }
+    log.info(
+        "Discarding the membership change in log entry {}, because the leader does not have it."
+            + " Returning to the member list of log entry {}.",
+        now.index(),
+        request.index());
+    try {
+      configurationField.set(context.getCluster(), null);
+    } catch (IllegalAccessException e) {
+      throw new IllegalStateException(e);
+    }
+    adopt(
+        new Configuration(request.index(), request.term(), request.timestamp(), request.members()));
+  }
+
+  /** Adopts the Raft configurations among the entries that were just appended. */
+  void adopt(AppendRequest request) {
+    long index = request.prevLogIndex();
+    for (RaftLogEntry entry : request.entries()) {
+      index++;
+      if (entry instanceof ConfigurationEntry change) {
+        adopt(new Configuration(index, change.term(), change.timestamp(), change.members()));
+      }
+    }
+  }
+
+  static boolean containsConfiguration(List<RaftLogEntry> entries) {
+    return entries.stream().anyMatch(ConfigurationEntry.class::isInstance);
+  }
+
+  /** Writes the current Raft configuration to disk, unless it is already stored. */
+  void persist() {
+    Configuration now = context.getCluster().getConfiguration();
+    if (now == null || now.index() == persistedIndex) {
+      return;
+    }
+    context.getMetaStore().storeConfiguration(now);
+    if (config.durability() == Durability.FSYNC) {
+      try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+        channel.force(true);
+      } catch (IOException e) {
+        throw new UncheckedIOException("cannot sync " + file + " to disk", e);
+      }
+    }
+    persistedIndex = now.index();
+  }
+
+  /**
+   * Makes the leader resend its snapshot if the follower's log ends before a snapshot that was
+   * already sent. Such a follower has lost its data directory, and Atomix would not resend the
+   * snapshot.
+   */
+  void resendSnapshotIfLost(MemberId member, long lastIndex) {
+    RaftMemberContext state = context.getCluster().getMemberState(member);
+    if (state != null && lastIndex < state.getSnapshotIndex()) {
+      state.setSnapshotIndex(0);
+    }
+  }
+}

@@ -1,0 +1,222 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.AppendResponse;
+import io.atomix.protocols.raft.protocol.ConfigureRequest;
+import io.atomix.protocols.raft.protocol.ConfigureResponse;
+import io.atomix.protocols.raft.protocol.PollResponse;
+import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.storage.journal.Indexed;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.roster.LostLogGuard;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Decides whether this member has joined its cluster, may vote, and may stand for election. It also
+ * holds the guards that {@link GuardedProtocol} uses. The methods that return futures may be called
+ * from any thread, and do their work on the Raft thread.
+ */
+public final class ElectionEligibility {
+  private final RaftContext context;
+  private final ConfigurationTracker configurations;
+  private final LostLogGuard lostLog;
+  private final BooleanSupplier isRemoved;
+  private final LogGapGuard gapGuard;
+  private final LogPrefixGuard prefixGuard;
+  private final StaleResponseFilter staleResponses;
+  private final TransferCatchUp transferCatchUp;
+  private final LeaderAppenderAccess appends;
+  private final CommitIndexNotifier commitNotifier;
+  private final LeaderStickiness stickiness;
+
+  /**
+   * @param isRemoved whether this member has been removed from the member list
+   * @param commitNotifier sends new commit indexes to the followers
+   */
+  public ElectionEligibility(
+      RaftContext context,
+      ConfigurationTracker configurations,
+      LostLogGuard lostLog,
+      BooleanSupplier isRemoved,
+      CommitIndexNotifier commitNotifier,
+      LastContactTracker lastContact) {
+    this.context = context;
+    this.configurations = configurations;
+    this.lostLog = lostLog;
+    this.isRemoved = isRemoved;
+    this.gapGuard = new LogGapGuard(context);
+    this.prefixGuard = new LogPrefixGuard(context);
+    this.staleResponses = new StaleResponseFilter(context);
+    this.transferCatchUp = new TransferCatchUp(context);
+    this.appends = new LeaderAppenderAccess(context);
+    this.commitNotifier = commitNotifier;
+    this.stickiness = new LeaderStickiness(context, lastContact);
+  }
+
+  ConfigurationTracker configurations() {
+    return configurations;
+  }
+
+  LogGapGuard gapGuard() {
+    return gapGuard;
+  }
+
+  LogPrefixGuard prefixGuard() {
+    return prefixGuard;
+  }
+
+  StaleResponseFilter staleResponses() {
+    return staleResponses;
+  }
+
+  TransferCatchUp transferCatchUp() {
+    return transferCatchUp;
+  }
+
+  public LeaderAppenderAccess leaderAppender() {
+    return appends;
+  }
+
+  CommitIndexNotifier commitNotifier() {
+    return commitNotifier;
+  }
+
+  boolean hasJoined() {
+    return configurations.hasConfiguration();
+  }
+
+  boolean isSoleVoter() {
+    return context.getCluster().getActiveMemberStates().isEmpty();
+  }
+
+  public LastEntry lastLogEntry() {
+    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
+    return last == null ? LastEntry.EMPTY : new LastEntry(last.entry().term(), last.index());
+  }
+
+  /**
+   * Returns whether this member is in the member list, and its log reaches both its snapshot and
+   * any catch-up target. Must be called on the Raft thread.
+   */
+  public boolean mayStandForElection() {
+    LastEntry ownLastEntry = lastLogEntry();
+    return !isRemoved.getAsBoolean()
+        && ownLastEntry.index() >= snapshotIndex()
+        && lostLog.mayStandForElection(ownLastEntry);
+  }
+
+  /**
+   * Returns a rejection for a pre-vote if the leader was recently in contact, see {@link
+   * LeaderStickiness#preVoteRejection}.
+   */
+  CompletableFuture<Optional<PollResponse>> preVoteRejection() {
+    return callOnRaftThread(stickiness::preVoteRejection);
+  }
+
+  public CompletableFuture<Boolean> mayVoteFor(LastEntry candidate) {
+    return callOnRaftThread(
+        () ->
+            candidate.index() >= snapshotIndex() && lostLog.mayVoteFor(lastLogEntry(), candidate));
+  }
+
+  /**
+   * Returns the index of the current snapshot, or 0 without one. A candidate's log must reach this
+   * index, because the snapshot's entries are committed (Raft paper, section 5.4.1). The local log
+   * can end earlier just after a snapshot is received, or after a power failure during a log reset.
+   */
+  private long snapshotIndex() {
+    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
+    return snapshot == null ? 0 : snapshot.index();
+  }
+
+  /**
+   * Makes a follower use a Raft configuration as soon as it is appended, without waiting for the
+   * commit (Raft paper, section 6).
+   */
+  CompletableFuture<AppendResponse> adoptAppendedConfiguration(
+      AppendRequest request, AppendResponse response) {
+    if (!isOk(response)
+        || !response.succeeded()
+        || !ConfigurationTracker.containsConfiguration(request.entries())) {
+      return CompletableFuture.completedFuture(response);
+    }
+    return callOnRaftThread(
+        () -> {
+          configurations.adopt(request);
+          return response;
+        });
+  }
+
+  /**
+   * Returns false for a leader with an outdated term. Otherwise a local leader or candidate steps
+   * down (Raft paper, section 5.1). Without this, an Atomix leader that receives a configure or
+   * snapshot request adopts the newer term but remains a second leader.
+   */
+  CompletableFuture<Boolean> acceptLeaderTerm(long term) {
+    return callOnRaftThread(
+        () -> {
+          if (term < context.getTerm()) {
+            return false;
+          }
+          RaftServer.Role role = context.getRole();
+          if (role == RaftServer.Role.LEADER || role == RaftServer.Role.CANDIDATE) {
+            context.setTerm(term);
+            context.transition(RaftServer.Role.FOLLOWER);
+          }
+          return true;
+        });
+  }
+
+  CompletableFuture<ConfigureResponse> afterConfigureRequest(
+      ConfigureRequest request, ConfigureResponse response) {
+    return callOnRaftThread(
+        () -> {
+          configurations.rollBackTo(request);
+          configurations.persist();
+          return response;
+        });
+  }
+
+  /**
+   * Handles a follower's append response on the leader. If the follower has lost its data, the
+   * snapshot is sent again.
+   */
+  CompletableFuture<AppendResponse> onAppendResponse(MemberId member, AppendResponse response) {
+    if (!isOk(response) || response.succeeded()) {
+      return CompletableFuture.completedFuture(response);
+    }
+    return callOnRaftThread(
+        () -> {
+          configurations.resendSnapshotIfLost(member, response.lastLogIndex());
+          return response;
+        });
+  }
+
+  public <T> CompletableFuture<T> callOnRaftThread(Supplier<T> task) {
+    CompletableFuture<T> done = new CompletableFuture<>();
+    context
+        .getThreadContext()
+        .execute(
+            () -> {
+              try {
+                done.complete(task.get());
+              } catch (RuntimeException e) {
+                done.completeExceptionally(e);
+              }
+            });
+    return done;
+  }
+
+  private static boolean isOk(RaftResponse response) {
+    return response.status() == RaftResponse.Status.OK;
+  }
+}

@@ -1,0 +1,63 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.PollResponse;
+import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Rejects a pre-vote while this follower is in contact with its leader (Ongaro's dissertation,
+ * sections 4.2.3 and 9.6). Atomix calls a pre-vote a poll, and grants it to any member with an
+ * up-to-date log. A member that merely cannot receive heartbeats would then depose a healthy
+ * leader.
+ *
+ * <p>Real votes are not rejected. The target of a leadership transfer skips the pre-vote, and a
+ * vote request does not show whether it belongs to a transfer. Rejecting a pre-vote changes no
+ * state, so it cannot affect safety.
+ *
+ * <p>Runs on the Raft thread.
+ */
+public final class LeaderStickiness {
+  private final RaftContext context;
+  private final LastContactTracker lastContact;
+
+  LeaderStickiness(RaftContext context, LastContactTracker lastContact) {
+    this.context = context;
+    this.lastContact = lastContact;
+  }
+
+  /**
+   * Returns how long a follower rejects pre-votes after its last contact with the leader. The
+   * window is one heartbeat interval shorter than the election timeout, because this follower may
+   * have received one more heartbeat than the candidate. A longer window would delay a failover.
+   */
+  public static Duration contactWindow(Duration electionTimeout, Duration heartbeat) {
+    Duration window = electionTimeout.minus(heartbeat);
+    Duration minWindow = electionTimeout.dividedBy(2);
+    return window.compareTo(minWindow) < 0 ? minWindow : window;
+  }
+
+  /**
+   * Returns a rejection for a pre-vote if the leader was recently in contact, or empty if Atomix
+   * should decide.
+   */
+  Optional<PollResponse> preVoteRejection() {
+    RaftMember leader = context.getLeader();
+    Duration window = contactWindow(context.getElectionTimeout(), context.getHeartbeatInterval());
+    if (context.getRole() != RaftServer.Role.FOLLOWER
+        || leader == null
+        || !lastContact.hadContactWithin(leader.memberId().id(), window)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        PollResponse.builder()
+            .withStatus(RaftResponse.Status.OK)
+            .withTerm(context.getTerm())
+            .withAccepted(false)
+            .build());
+  }
+}

@@ -1,0 +1,37 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.storage.log.RaftLogReader;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Closes the log readers that Atomix leaks. Each new leader opens a reader for every other member
+ * without closing the one from its previous term. The leaked readers would stay open and be
+ * repositioned at every truncation. Runs on the Raft thread.
+ */
+public final class LeakedReaderCloser {
+  private final RaftContext context;
+  private final Map<RaftMemberContext, @Nullable RaftLogReader> inUse = new IdentityHashMap<>();
+
+  public LeakedReaderCloser(RaftContext context) {
+    this.context = context;
+  }
+
+  public void tick() {
+    List<RaftMemberContext> members = context.getCluster().getRemoteMemberStates();
+    for (RaftMemberContext member : members) {
+      RaftLogReader now = member.getLogReader();
+      RaftLogReader before = inUse.put(member, now);
+      if (before != null && before != now) {
+        before.close();
+      }
+    }
+    // Leave the readers of removed members open, because a pending response may still use them.
+    // Removals are rare, so the leak is small.
+    inUse.keySet().retainAll(members);
+  }
+}

@@ -1,0 +1,102 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.ssyncd.log.atomix.base.ContactTimer;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+import io.ssyncd.log.atomix.peers.RaftPeerProber;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Works around two states in which Atomix stalls. Runs on the Raft thread.
+ *
+ * <p>A leader backs off from an unresponsive member until it sends only one request per 60 s. This
+ * class resets the backoff once {@link RaftPeerProber} can reach the member again.
+ *
+ * <p>After a restart, a follower does not stand for election until it has applied the first commit
+ * index that it learned. If the leader dies earlier, the follower's election timer fires once and
+ * is never rearmed, which can leave the cluster without a leader. After a long time without leader
+ * contact, this class starts an election anyway if the member wins a {@link PreVote}.
+ */
+public final class LivenessWatchdog {
+  private static final Logger log = LoggerFactory.getLogger(LivenessWatchdog.class);
+
+  /** The number of consecutive failures at which Atomix starts to back off from a member. */
+  private static final int BACK_OFF_FAILURES = 5;
+
+  private static final int ELECTION_TIMEOUTS_BEFORE_PRE_VOTE = 6;
+
+  private final RaftContext context;
+  private final LastContactTracker lastContact;
+  private final Predicate<String> isReachable;
+  private final BooleanSupplier mayStand;
+  private final ContactTimer contactTimer;
+
+  /**
+   * @param mayStand whether this member may stand for election at all
+   */
+  public LivenessWatchdog(
+      RaftContext context,
+      LastContactTracker lastContact,
+      Predicate<String> isReachable,
+      BooleanSupplier mayStand) {
+    this.mayStand = mayStand;
+    this.context = context;
+    this.lastContact = lastContact;
+    this.isReachable = isReachable;
+    Duration timeout = context.getElectionTimeout();
+    this.contactTimer =
+        new ContactTimer(
+            timeout.multipliedBy(ELECTION_TIMEOUTS_BEFORE_PRE_VOTE), timeout, System.nanoTime());
+  }
+
+  public void tick() {
+    RaftServer.Role role = context.getRole();
+    if (role == RaftServer.Role.LEADER) {
+      resetBackoffOfReachableMembers();
+    }
+    boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
+    long now = System.nanoTime();
+    if (contactTimer.checkExpired(hasContactOrIsNotFollower, now)
+        && isElectionBlockedByAtomix()
+        && mayStand.getAsBoolean()) {
+      contactTimer.restart(now);
+      new PreVote(context, this::startElection).start();
+    }
+  }
+
+  private void startElection() {
+    if (context.getRole() == RaftServer.Role.FOLLOWER && !hasLeaderContact()) {
+      log.warn(
+          "No leader is reachable, so this member is starting an election. It has not yet applied"
+              + " the Raft log up to index {}, which it would normally do first.",
+          context.getFirstCommitIndex());
+      context.transition(RaftServer.Role.CANDIDATE);
+    }
+  }
+
+  private void resetBackoffOfReachableMembers() {
+    for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
+      if (member.getFailureCount() >= BACK_OFF_FAILURES
+          && isReachable.test(member.getMember().memberId().id())) {
+        member.resetFailureCount();
+      }
+    }
+  }
+
+  private boolean hasLeaderContact() {
+    RaftMember leader = context.getLeader();
+    return leader != null
+        && lastContact.hadContactWithin(leader.memberId().id(), context.getElectionTimeout());
+  }
+
+  private boolean isElectionBlockedByAtomix() {
+    return context.getFirstCommitIndex() > 0 && context.getState() != RaftContext.State.READY;
+  }
+}

@@ -1,0 +1,94 @@
+package io.ssyncd.log.atomix.peers;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.atomix.base.ProbeHistory;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The reachability, clock offset and status message of one remote member, as learned from probes.
+ * Thread-safe.
+ */
+public final class RaftPeer {
+  final String name;
+
+  private final ClockSamples clock = new ClockSamples();
+  private final ProbeHistory responses = new ProbeHistory();
+  private final ProbeHistory requests = new ProbeHistory();
+  private byte @Nullable [] statusMessage;
+  private boolean probeInFlight;
+
+  RaftPeer(String name) {
+    this.name = name;
+  }
+
+  /**
+   * Marks a probe as in flight. Returns false if another probe to this peer is already in flight.
+   */
+  synchronized boolean tryStartProbe() {
+    boolean allowed = !probeInFlight;
+    probeInFlight = true;
+    return allowed;
+  }
+
+  synchronized void finishProbe() {
+    probeInFlight = false;
+  }
+
+  synchronized void onProbeResponse(Probe response, long returnedMicros) {
+    clock.add(
+        response.sentMicros(),
+        response.receivedMicros(),
+        response.respondedMicros(),
+        returnedMicros);
+    responses.recordSuccess(System.nanoTime());
+    statusMessage = response.statusMessage();
+  }
+
+  /**
+   * Records a probe from the peer and its status message. Only responses, not requests, make the
+   * peer count as reachable.
+   */
+  synchronized void onProbeRequest(Probe request) {
+    requests.recordSuccess(System.nanoTime());
+    statusMessage = request.statusMessage();
+  }
+
+  synchronized boolean isReachable() {
+    return responses.hasRecentSuccess(System.nanoTime());
+  }
+
+  public synchronized @Nullable Duration sinceLastResponse() {
+    return responses.timeSinceLastSuccess(System.nanoTime());
+  }
+
+  /**
+   * Returns whether the peer responds to this member's probes, while the peer's own probes do not
+   * arrive.
+   */
+  synchronized boolean isInboundBlocked() {
+    return responses.isOnlyWorkingDirection(requests, System.nanoTime());
+  }
+
+  /**
+   * Returns whether the peer's probes arrive, while the peer does not respond to this member's
+   * probes.
+   */
+  public synchronized boolean isOutboundBlocked() {
+    return requests.isOnlyWorkingDirection(responses, System.nanoTime());
+  }
+
+  /**
+   * Returns the offset of the peer's wall clock, or null without a sample.
+   *
+   * @param wallMinusMonotonicMicros the local wall-clock time minus the local monotonic time, in
+   *     microseconds
+   */
+  synchronized @Nullable ClockOffset clockOffset(long wallMinusMonotonicMicros) {
+    return clock.offset(wallMinusMonotonicMicros);
+  }
+
+  public synchronized byte @Nullable [] statusMessage() {
+    return statusMessage == null ? null : statusMessage.clone();
+  }
+}

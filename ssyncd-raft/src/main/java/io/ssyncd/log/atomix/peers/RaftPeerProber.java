@@ -1,0 +1,199 @@
+package io.ssyncd.log.atomix.peers;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.net.Transport;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Probes the other members outside the Raft log, to exchange status messages and measure
+ * reachability and clock offsets. It also carries requests to take over leadership. All messages
+ * have a small, bounded size.
+ */
+public final class RaftPeerProber {
+  private static final Logger log = LoggerFactory.getLogger(RaftPeerProber.class);
+
+  private static final String PROBE_SUBJECT = "ssyncd-probe";
+  private static final String TAKEOVER_SUBJECT = "ssyncd-lead";
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);
+  private static final int MAX_CLOCK_READINGS = 5;
+  private static final long ACCEPTABLE_READING_MICROS = 50;
+  private static final byte[] NONE = new byte[0];
+
+  private final Transport transport;
+  private final ScheduledExecutorService thread;
+  private final String self;
+  private final Map<String, RaftPeer> peers = new ConcurrentHashMap<>();
+  private volatile byte[] statusMessage = NONE;
+
+  /**
+   * @param thread the executor that sends the periodic probes
+   */
+  public RaftPeerProber(LogConfig config, Transport transport, ScheduledExecutorService thread) {
+    this.self = config.member();
+    this.transport = transport;
+    this.thread = thread;
+  }
+
+  /** Replaces the set of members to probe. The local member's name is ignored. */
+  public void setMembers(Set<String> names) {
+    for (String name : names) {
+      if (!name.equals(self)) {
+        RaftPeer unused = peers.computeIfAbsent(name, RaftPeer::new);
+      }
+    }
+    peers.keySet().retainAll(names);
+  }
+
+  /**
+   * Starts sending probes and handling requests from other members.
+   *
+   * @param interval the time between two probes of the same member
+   * @param takeOverLeadership tries to make this member the leader when another member requests it
+   */
+  public void start(Duration interval, Supplier<CompletableFuture<Void>> takeOverLeadership) {
+    transport.registerHandler(PROBE_SUBJECT, this::handleProbe);
+    transport.registerHandler(
+        TAKEOVER_SUBJECT,
+        (from, bytes) -> {
+          log.info("{} requested that this member become leader.", from);
+          return takeOverLeadership.get().thenApply(done -> NONE);
+        });
+    var unused =
+        thread.scheduleWithFixedDelay(
+            this::probeAll, 0, interval.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  public void stop() {
+    transport.unregisterHandler(PROBE_SUBJECT);
+    transport.unregisterHandler(TAKEOVER_SUBJECT);
+  }
+
+  public void publish(byte[] newStatusMessage) {
+    statusMessage = newStatusMessage.clone();
+  }
+
+  public byte[] ownStatusMessage() {
+    return statusMessage.clone();
+  }
+
+  /** Returns the remote member with this name, or null if there is none. */
+  public @Nullable RaftPeer peer(String name) {
+    return peers.get(name);
+  }
+
+  public boolean isReachable(String name) {
+    RaftPeer peer = peers.get(name);
+    return peer != null && peer.isReachable();
+  }
+
+  /**
+   * Returns the sorted names of the members that this member can reach, but that cannot connect to
+   * this member.
+   */
+  public List<String> membersBlockedInbound() {
+    return peers.values().stream()
+        .filter(RaftPeer::isInboundBlocked)
+        .map(peer -> peer.name)
+        .sorted()
+        .toList();
+  }
+
+  /**
+   * Asks a member to take over leadership. Completes when that member confirms that it is the
+   * leader.
+   */
+  public CompletableFuture<Void> requestTakeover(String member, Duration timeout) {
+    return transport.sendRequest(member, TAKEOVER_SUBJECT, NONE, timeout).thenAccept(answer -> {});
+  }
+
+  private void probeAll() {
+    for (RaftPeer peer : peers.values()) {
+      if (peer.tryStartProbe()) {
+        probe(peer);
+      }
+    }
+  }
+
+  private void probe(RaftPeer peer) {
+    byte[] request = new Probe(monotonicMicros(), 0, 0, statusMessage).encode();
+    var unused =
+        transport
+            .sendRequest(peer.name, PROBE_SUBJECT, request, PROBE_TIMEOUT)
+            .whenComplete((bytes, error) -> onProbeResponse(peer, bytes, error));
+  }
+
+  private void onProbeResponse(RaftPeer peer, byte @Nullable [] bytes, @Nullable Throwable error) {
+    long returned = monotonicMicros();
+    peer.finishProbe();
+    if (bytes == null) {
+      log.trace("{} did not respond to a probe.", peer.name, error);
+      return;
+    }
+    try {
+      peer.onProbeResponse(Probe.decode(bytes), returned);
+    } catch (IllegalArgumentException e) {
+      log.warn("Ignoring an invalid probe response from {}: {}.", peer.name, e.getMessage());
+    }
+  }
+
+  private CompletableFuture<byte[]> handleProbe(String from, byte[] bytes) {
+    long received = wallMicros();
+    Probe request = Probe.decode(bytes);
+    RaftPeer peer = peers.get(from);
+    if (peer != null) {
+      peer.onProbeRequest(request);
+    }
+    return CompletableFuture.completedFuture(
+        new Probe(request.sentMicros(), received, wallMicros(), statusMessage).encode());
+  }
+
+  /**
+   * Returns how far the member's wall clock is ahead of the local one, or null if the member never
+   * responded.
+   */
+  public @Nullable ClockOffset clockOffset(String name) {
+    RaftPeer peer = peers.get(name);
+    return peer == null ? null : peer.clockOffset(wallMinusMonotonicMicros());
+  }
+
+  /**
+   * Returns the wall-clock time minus the monotonic time. The fastest of several readings is used,
+   * because a thread pause between reading the two clocks would distort the result.
+   */
+  private static long wallMinusMonotonicMicros() {
+    long ahead = 0;
+    long shortestMicros = Long.MAX_VALUE;
+    for (int i = 0; i < MAX_CLOCK_READINGS && shortestMicros > ACCEPTABLE_READING_MICROS; i++) {
+      long before = monotonicMicros();
+      long wall = wallMicros();
+      long after = monotonicMicros();
+      if (after - before < shortestMicros) {
+        shortestMicros = after - before;
+        ahead = wall - before - shortestMicros / 2;
+      }
+    }
+    return ahead;
+  }
+
+  private static long monotonicMicros() {
+    return System.nanoTime() / 1000;
+  }
+
+  private static long wallMicros() {
+    Instant now = Instant.now();
+    return now.getEpochSecond() * 1_000_000 + now.getNano() / 1000;
+  }
+}

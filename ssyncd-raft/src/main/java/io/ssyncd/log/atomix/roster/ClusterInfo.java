@@ -1,0 +1,114 @@
+package io.ssyncd.log.atomix.roster;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The cluster state that a member reports to a member without a Raft log. The big-endian encoding
+ * is {@code version u8 = 1 | formed u8 | term i64 | last entry: term i64, index i64 |
+ * configuration: index i64, term i64, time i64, count u8, (name, type u8)[count] | member list}.
+ *
+ * @param formed whether the responder has a Raft configuration and a non-empty log
+ * @param term the responder's current term
+ * @param lastEntry the responder's last log entry
+ * @param configuration the Raft configuration, valid only if {@code formed} is true
+ * @param roster the desired members and their addresses
+ */
+public record ClusterInfo(
+    boolean formed,
+    long term,
+    LastEntry lastEntry,
+    RaftConfiguration configuration,
+    MemberList roster) {
+  private static final byte VERSION = 1;
+  private static final int MAX_BYTES =
+      2 + 8 + 16 + 24 + 1 + LogConfig.MAX_MEMBERS * 257 + MemberList.MAX_BYTES;
+
+  /**
+   * A serialisable copy of a Raft cluster configuration.
+   *
+   * @param index the index of the configuration's log entry
+   * @param term the term of that entry
+   * @param time the timestamp of that entry, in milliseconds since 1970
+   * @param types the Atomix member type of each member, by name
+   */
+  public record RaftConfiguration(
+      long index, long term, long time, Map<String, RaftMember.Type> types) {
+    public static final RaftConfiguration NONE = new RaftConfiguration(0, 0, 1, Map.of());
+
+    public static RaftConfiguration of(Configuration configuration) {
+      Map<String, RaftMember.Type> types = new TreeMap<>();
+      configuration
+          .members()
+          .forEach(member -> types.put(member.memberId().id(), member.getType()));
+      return new RaftConfiguration(
+          configuration.index(), configuration.term(), configuration.time(), types);
+    }
+
+    public Configuration toConfiguration() {
+      List<RaftMember> members = new ArrayList<>();
+      types.forEach(
+          (name, type) ->
+              members.add(
+                  new DefaultRaftMember(MemberId.from(name), type, Instant.ofEpochMilli(time))));
+      return new Configuration(index, term, time, members);
+    }
+
+    public boolean isVoter(String name) {
+      return types.get(name) == RaftMember.Type.ACTIVE;
+    }
+
+    public List<String> voters() {
+      return types.keySet().stream().filter(this::isVoter).toList();
+    }
+  }
+
+  public byte[] encode() {
+    FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(formed);
+    to.writeI64(term).writeI64(lastEntry.term()).writeI64(lastEntry.index());
+    to.writeI64(configuration.index())
+        .writeI64(configuration.term())
+        .writeI64(configuration.time());
+    to.writeU8(configuration.types().size());
+    configuration.types().forEach((name, type) -> to.writeName(name).writeU8(type.ordinal()));
+    return to.writeBytes(roster.encode()).toByteArray();
+  }
+
+  /**
+   * Decodes a cluster state message.
+   *
+   * @throws IllegalArgumentException if the bytes are malformed
+   */
+  public static ClusterInfo decode(byte[] bytes) {
+    FieldReader from =
+        new FieldReader("the cluster state message", bytes, MAX_BYTES).requireVersion(VERSION);
+    return new ClusterInfo(
+        from.readBoolean(),
+        from.readI64(),
+        new LastEntry(from.readI64(), from.readI64()),
+        readConfiguration(from),
+        MemberList.decode(from.readRemaining()));
+  }
+
+  private static RaftConfiguration readConfiguration(FieldReader from) {
+    long index = from.readI64();
+    long term = from.readI64();
+    long time = from.readI64();
+    Map<String, RaftMember.Type> types = new TreeMap<>();
+    for (int left = from.readU8(); left > 0; left--) {
+      types.put(from.readName(), from.readEnum(RaftMember.Type.values()));
+    }
+    return new RaftConfiguration(index, term, time, types);
+  }
+}

@@ -1,0 +1,73 @@
+package io.ssyncd.log.atomix.roster;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Preserves the election restriction (Raft paper, section 5.4.1) for a voter that lost its data
+ * directory. The voter no longer knows which entries it acknowledged, so it takes the most
+ * up-to-date log among the other voters as its catch-up target. Until its own log reaches that
+ * target, it does not stand for election and votes only for candidates that have reached it. The
+ * target is stored in a file. Runs on the Raft thread.
+ */
+public final class LostLogGuard {
+  public static final String FILE = "owed";
+  public static final int MAX_BYTES = 2 * Long.BYTES;
+  private static final Logger log = LoggerFactory.getLogger(LostLogGuard.class);
+
+  private final ChecksummedFile file;
+  private @Nullable LastEntry catchUpTarget;
+
+  /**
+   * @throws IllegalArgumentException if the file with the stored catch-up target is malformed
+   */
+  public LostLogGuard(LogConfig config) {
+    file = new ChecksummedFile(config.directory(), FILE, MAX_BYTES);
+    byte[] stored = file.read();
+    catchUpTarget = stored == null ? null : LastEntry.decode(stored);
+  }
+
+  /**
+   * Stores the log position that this member must reach before it takes part in elections normally.
+   */
+  public void requireCatchUpTo(LastEntry target) {
+    file.write(target.encode());
+    catchUpTarget = target;
+  }
+
+  /**
+   * Returns whether this member's log has reached its catch-up target, if any. Deletes the stored
+   * target once it is reached.
+   */
+  public boolean mayStandForElection(LastEntry ownLastEntry) {
+    LastEntry target = catchUpTarget;
+    if (target == null) {
+      return true;
+    }
+    if (!ownLastEntry.isAtLeastAsUpToDateAs(target)) {
+      return false;
+    }
+    log.info(
+        "This member started with an empty Raft log and has now caught up to entry {}. It can now"
+            + " vote normally and stand for election again.",
+        ownLastEntry.index());
+    file.delete();
+    catchUpTarget = null;
+    return true;
+  }
+
+  /**
+   * Returns whether this member may vote for the candidate. While a catch-up target is stored, one
+   * of the two logs must have reached it.
+   */
+  public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidate) {
+    LastEntry target = catchUpTarget;
+    return target == null
+        || mayStandForElection(ownLastEntry)
+        || candidate.isAtLeastAsUpToDateAs(target);
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.log.atomix.roster;
+
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
+import java.util.SortedMap;
+
+/**
+ * A log entry that changes the {@link MemberList}. The encoding is {@code version u8 = 1 | code
+ * u8}, followed by a member for code 1 (put), a name for code 2 (remove), or a count and members
+ * for code 3 (initialise). A format change needs a new version, so that older members halt instead
+ * of diverging.
+ */
+public sealed interface MemberListChange {
+  /** Adds a member, or changes the address of an existing member. */
+  record Put(String name, MemberAddress address) implements MemberListChange {}
+
+  /** Removes a member from the cluster. */
+  record Remove(String name) implements MemberListChange {}
+
+  /**
+   * Commits the first leader's configured members as the initial member list. It has no effect if a
+   * list is already committed.
+   */
+  record Initialize(SortedMap<String, MemberAddress> members) implements MemberListChange {}
+
+  /** The format version of an encoded membership change. */
+  byte VERSION = 1;
+
+  /** The maximum size of an encoded membership change. */
+  int MAX_BYTES = 2 + MemberList.MAX_BYTES;
+
+  /** Encodes this change as the payload of a log entry. */
+  default byte[] encode() {
+    FieldWriter to = new FieldWriter().writeU8(VERSION);
+    if (this instanceof Put put) {
+      to.writeU8(1).writeMember(put.name(), put.address());
+    } else if (this instanceof Remove remove) {
+      to.writeU8(2).writeName(remove.name());
+    } else if (this instanceof Initialize begin) {
+      to.writeU8(3).writeMembers(begin.members());
+    }
+    return to.toByteArray();
+  }
+
+  /**
+   * Decodes a membership change.
+   *
+   * @throws IllegalArgumentException if the bytes are malformed
+   */
+  static MemberListChange decode(byte[] bytes) {
+    FieldReader from =
+        new FieldReader("the membership change", bytes, MAX_BYTES).requireVersion(VERSION);
+    int code = from.readU8();
+    MemberListChange change =
+        switch (code) {
+          case 1 -> new Put(from.readName(), from.readAddress());
+          case 2 -> new Remove(from.readName());
+          case 3 -> new Initialize(from.readMembers());
+          default ->
+              throw new IllegalArgumentException(
+                  "the membership change code " + code + " is unknown");
+        };
+    from.requireEnd();
+    return change;
+  }
+}

@@ -1,0 +1,120 @@
+package io.ssyncd.log.atomix.roster;
+
+import io.atomix.cluster.ClusterMembershipEventListener;
+import io.atomix.cluster.ClusterMembershipService;
+import io.atomix.cluster.Member;
+import io.atomix.cluster.MemberId;
+import io.atomix.utils.net.Address;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.peers.RaftPeerProber;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Provides Atomix with the committed member list, or with the configured list until one is
+ * committed. Atomix's own membership protocols trust any process that connects, and drop
+ * unresponsive members. Here each name has one address, and a member stays until it is explicitly
+ * removed. Thread-safe.
+ *
+ * <p>This class sends Atomix no membership events. Reachability is detected from Raft traffic and
+ * by {@link RaftPeerProber}.
+ */
+public final class Membership implements ClusterMembershipService {
+  private static final Logger log = LoggerFactory.getLogger(Membership.class);
+
+  private final LogConfig config;
+  private final ChecksummedFile file;
+  private final List<Consumer<MemberList>> listeners = new CopyOnWriteArrayList<>();
+  private volatile MemberList roster;
+
+  /**
+   * Loads the stored member list, or uses the configured list if none is stored.
+   *
+   * @throws IllegalArgumentException if the stored list is malformed
+   */
+  public Membership(LogConfig config) {
+    this.config = config;
+    this.file = new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
+    byte[] stored = file.read();
+    this.roster = stored == null ? MemberList.of(config) : MemberList.decode(stored);
+  }
+
+  public MemberList roster() {
+    return roster;
+  }
+
+  /** Returns whether the member list contains the local member. */
+  public boolean includesLocalMember() {
+    return roster.contains(config.member());
+  }
+
+  /**
+   * Registers a listener for later changes of the member list. Committed changes are reported on
+   * the state machine's thread.
+   */
+  public void addChangeListener(Consumer<MemberList> listener) {
+    listeners.add(listener);
+  }
+
+  /** Applies a committed membership change. Called on the state machine's thread. */
+  public void apply(long index, byte[] change) {
+    adopt(roster.withChange(index, MemberListChange.decode(change)));
+  }
+
+  /**
+   * Stores and uses a member list from the log, a snapshot or another member. A list that is not
+   * newer than the current one is ignored.
+   */
+  public synchronized void adopt(MemberList next) {
+    if (next.index() <= roster.index()) {
+      return;
+    }
+    boolean membersChanged = !next.members().equals(roster.members());
+    file.write(next.encode());
+    roster = next;
+    if (membersChanged) {
+      log.info(
+          "The cluster members are now {} (since log entry {}).",
+          next.members().keySet(),
+          next.index());
+    }
+    listeners.forEach(listener -> listener.accept(next));
+  }
+
+  @Override
+  public Member getLocalMember() {
+    return toAtomixMember(config.member(), config.self());
+  }
+
+  @Override
+  public Set<Member> getMembers() {
+    Set<Member> members = new HashSet<>();
+    roster.members().forEach((name, address) -> members.add(toAtomixMember(name, address)));
+    return members;
+  }
+
+  @Override
+  public @Nullable Member getMember(MemberId id) {
+    LogConfig.MemberAddress address = roster.members().get(id.id());
+    return address == null ? null : toAtomixMember(id.id(), address);
+  }
+
+  private static Member toAtomixMember(String name, LogConfig.MemberAddress address) {
+    return Member.builder(MemberId.from(name))
+        .withAddress(Address.from(address.host(), address.port()))
+        .build();
+  }
+
+  @Override
+  public void addListener(ClusterMembershipEventListener listener) {}
+
+  @Override
+  public void removeListener(ClusterMembershipEventListener listener) {}
+}

@@ -1,0 +1,162 @@
+package io.ssyncd.log.atomix.server;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftError;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.atomix.protocols.raft.protocol.TransferRequest;
+import io.atomix.protocols.raft.protocol.TransferResponse;
+import io.ssyncd.log.LogUnavailableException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The successor's side of a leadership transfer (Ongaro's dissertation, section 3.10). The
+ * successor asks the leader to step down, and then immediately stands for election.
+ *
+ * <p>Atomix's {@code anoint} skips the request if it knows of no leader. It can then depose a
+ * leader that was just elected, yet lose the election because it lacks that leader's first entry.
+ * With a slow witness that always transfers leadership, this repeated forever. This class therefore
+ * waits for a leader first, and does not mistake the outgoing leader for the election's result.
+ *
+ * <p>A late entry, a lost connection or another member's election timer can make an attempt fail,
+ * so attempts are retried until the timeout. Retries stop if a third member is elected after the
+ * leader stepped down.
+ */
+public final class LeadershipTakeover {
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(50);
+
+  private final RaftContext context;
+  private final Duration timeout;
+  private final MemberId self;
+
+  /**
+   * The leader that stepped down for this member, or null if none has yet. Accessed only on the
+   * Raft thread.
+   */
+  private @Nullable MemberId steppedDownLeader;
+
+  /** Set when a third member won the election, which stops the retries. */
+  private volatile boolean otherMemberElected;
+
+  public LeadershipTakeover(RaftContext context) {
+    this(context, DEFAULT_TIMEOUT);
+  }
+
+  /**
+   * @param timeout how long the takeover is retried
+   */
+  LeadershipTakeover(RaftContext context, Duration timeout) {
+    this.context = context;
+    this.timeout = timeout;
+    this.self = context.getCluster().getMember().memberId();
+  }
+
+  /**
+   * Completes when this member is the leader. May be called once, from any thread.
+   *
+   * @return fails with the last attempt's error, which is {@link LogUnavailableException} if no
+   *     leader is known, the leader does not step down, or this member is not elected
+   */
+  public CompletableFuture<Void> becomeLeader() {
+    return becomeLeader(System.nanoTime() + timeout.toNanos());
+  }
+
+  private CompletableFuture<Void> becomeLeader(long deadlineNanos) {
+    return awaitLeader(deadlineNanos)
+        .thenComposeAsync(
+            known -> known ? requestTransfer(deadlineNanos) : failUnavailable("no leader is known"),
+            context.getThreadContext())
+        .exceptionallyCompose(
+            error ->
+                otherMemberElected || deadlineNanos - System.nanoTime() < RETRY_DELAY.toNanos()
+                    ? CompletableFuture.failedFuture(error)
+                    : retryDelay().thenCompose(over -> becomeLeader(deadlineNanos)));
+  }
+
+  private static CompletableFuture<Void> retryDelay() {
+    return new CompletableFuture<Void>()
+        .completeOnTimeout(null, RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private CompletableFuture<Void> requestTransfer(long deadlineNanos) {
+    RaftMember leader = context.getLeader();
+    if (leader == null) {
+      return failUnavailable("contact with the leader was lost");
+    }
+    if (leader.memberId().equals(self)) {
+      return CompletableFuture.completedFuture(null);
+    }
+    if (steppedDownLeader != null && !leader.memberId().equals(steppedDownLeader)) {
+      otherMemberElected = true;
+      return failUnavailable(
+          leader.memberId() + " was elected instead, in term " + context.getTerm());
+    }
+    return context
+        .getProtocol()
+        .transfer(leader.memberId(), TransferRequest.builder().withMember(self).build())
+        .thenComposeAsync(
+            response -> standForElection(leader, response, deadlineNanos),
+            context.getThreadContext());
+  }
+
+  private CompletableFuture<Void> standForElection(
+      RaftMember before, TransferResponse response, long deadlineNanos) {
+    if (response.status() != RaftResponse.Status.OK) {
+      return failUnavailable(
+          before.memberId() + " remains the leader: " + describeError(response.error()));
+    }
+    steppedDownLeader = before.memberId();
+    RaftMember now = context.getLeader();
+    if (now != null && !now.memberId().equals(before.memberId())) {
+      return failUnavailable(now.memberId() + " is now the leader");
+    }
+    if (context.getRole() != RaftServer.Role.FOLLOWER) {
+      return failUnavailable("an election is in progress");
+    }
+    context.transition(
+        RaftServer.Role
+            .CANDIDATE); // Becoming a candidate starts a new term without a leader, so the next
+    // known leader is the
+    // election's winner.
+    return awaitLeader(deadlineNanos)
+        .thenComposeAsync(this::checkElectionResult, context.getThreadContext());
+  }
+
+  private CompletableFuture<Void> checkElectionResult(boolean known) {
+    if (context.isLeader()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return failUnavailable(
+        known ? "another member was elected" : "no leader was elected before the timeout");
+  }
+
+  /** Completes with true as soon as a leader is known, or with false at the deadline. */
+  private CompletableFuture<Boolean> awaitLeader(long deadlineNanos) {
+    CompletableFuture<Boolean> leaderKnown = new CompletableFuture<>();
+    Consumer<RaftMember> listener = leader -> leaderKnown.complete(true);
+    context.addLeaderElectionListener(listener);
+    if (context.getLeader() != null) {
+      leaderKnown.complete(true);
+    }
+    var unused =
+        leaderKnown.whenComplete((is, error) -> context.removeLeaderElectionListener(listener));
+    return leaderKnown.completeOnTimeout(
+        false, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+  }
+
+  /** Returns the error's message for operators, or Atomix's error type if there is no message. */
+  private static String describeError(RaftError error) {
+    return error.message() == null ? String.valueOf(error.type()) : error.message();
+  }
+
+  private static <T> CompletableFuture<T> failUnavailable(String reason) {
+    return CompletableFuture.failedFuture(new LogUnavailableException(reason));
+  }
+}

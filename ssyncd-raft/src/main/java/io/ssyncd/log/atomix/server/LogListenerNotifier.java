@@ -1,0 +1,64 @@
+package io.ssyncd.log.atomix.server;
+
+import io.ssyncd.log.LogListener;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.base.RaftView;
+import java.util.Objects;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Delivers role and leader changes to the {@link LogListener}, in order and on a single thread. */
+public final class LogListenerNotifier {
+  private static final Logger log = LoggerFactory.getLogger(LogListenerNotifier.class);
+
+  private final LogListener listener;
+  private final ExecutorService thread;
+  private RaftView lastNotified = RaftView.NONE;
+
+  public LogListenerNotifier(LogListener listener, ExecutorService thread) {
+    this.listener = listener;
+    this.thread = thread;
+  }
+
+  /**
+   * Notifies the listener if the role, leader or term differs from the previous call. May be called
+   * from any thread.
+   */
+  public void onViewChanged(RaftView current) {
+    execute(() -> notifyChanges(current));
+  }
+
+  public void notifyHalted(String reason) {
+    execute(() -> listener.halted(reason));
+  }
+
+  private void notifyChanges(RaftView current) {
+    RaftView before = lastNotified;
+    lastNotified = current;
+    boolean isLeader = current.role() == Role.LEADER;
+    if (current.role() != before.role() || isLeader && current.term() != before.term()) {
+      listener.roleChanged(current.role(), current.term());
+    }
+    if (!Objects.equals(current.leader(), before.leader())
+        || current.leader() != null && current.term() != before.term()) {
+      listener.leaderChanged(current.leader(), current.term());
+    }
+  }
+
+  private void execute(Runnable task) {
+    try {
+      thread.execute(
+          () -> {
+            try {
+              task.run();
+            } catch (RuntimeException e) {
+              log.error("A listener for Raft state changes threw an exception.", e);
+            }
+          });
+    } catch (RejectedExecutionException e) {
+      log.debug("Dropping a Raft state notification because the Raft log is closed.", e);
+    }
+  }
+}

@@ -1,0 +1,56 @@
+package io.ssyncd.log.atomix.server;
+
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * The leader's response to a membership change request.
+ *
+ * @param code the result
+ * @param text the reason for a failure, for the operator; empty on success
+ */
+public record MemberChangeResult(Code code, String text) {
+  private static final int MAX_BYTES = 2000;
+
+  public static final MemberChangeResult DONE = new MemberChangeResult(Code.DONE, "");
+
+  public enum Code {
+    /** The membership change was committed. */
+    DONE,
+    /** The membership change is invalid, so a retry cannot succeed. */
+    REFUSED,
+    /** The membership change cannot be completed at present, but a later retry may succeed. */
+    UNAVAILABLE,
+    /**
+     * The responding member is not the leader, so the request must be retried with the current
+     * leader.
+     */
+    ELSEWHERE
+  }
+
+  public static MemberChangeResult refused(String text) {
+    return new MemberChangeResult(Code.REFUSED, text);
+  }
+
+  public static MemberChangeResult unavailable(String text) {
+    return new MemberChangeResult(Code.UNAVAILABLE, text);
+  }
+
+  public static MemberChangeResult notLeader(String text) {
+    return new MemberChangeResult(Code.ELSEWHERE, text);
+  }
+
+  public byte[] encode() {
+    return new FieldWriter()
+        .writeU8(code.ordinal())
+        .writeBytes(text.getBytes(StandardCharsets.UTF_8))
+        .toByteArray();
+  }
+
+  public static MemberChangeResult decode(byte[] bytes) {
+    FieldReader from = new FieldReader("the membership change response", bytes, MAX_BYTES);
+    return new MemberChangeResult(
+        from.readEnum(Code.values()), new String(from.readRemaining(), StandardCharsets.UTF_8));
+  }
+}

@@ -1,0 +1,89 @@
+package io.ssyncd.log.atomix.server;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.base.RaftView;
+import java.util.List;
+import java.util.concurrent.atomic.LongAccumulator;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Translates the state of the Atomix server into the terms of ssyncd's log interface. */
+public final class RaftStateReader {
+  private final RaftContext context;
+  private final BooleanSupplier isWaitingToJoin;
+  private final LongSupplier ownSnapshotIndex;
+  private final LongAccumulator highestAppliedIndex = new LongAccumulator(Math::max, 0);
+
+  /**
+   * @param isWaitingToJoin whether the server has started but has not joined a cluster yet
+   * @param ownSnapshotIndex the index of the latest snapshot that this process took itself
+   */
+  public RaftStateReader(
+      RaftContext context, BooleanSupplier isWaitingToJoin, LongSupplier ownSnapshotIndex) {
+    this.context = context;
+    this.isWaitingToJoin = isWaitingToJoin;
+    this.ownSnapshotIndex = ownSnapshotIndex;
+  }
+
+  /** Returns the current role, leader and term. Must be called on the Raft thread. */
+  public RaftView readView() {
+    RaftMember leader = context.getLeader();
+    String name = leader == null ? null : leader.memberId().id();
+    return new RaftView(toPublicRole(context.getRole(), name), name, context.getTerm());
+  }
+
+  /**
+   * Maps an Atomix role to the reported role. A member that knows of no leader is reported as a
+   * candidate. A deposed leader learns the newer term before Atomix changes its role, so it is
+   * reported as the leader only while it is also the known leader.
+   */
+  private Role toPublicRole(RaftServer.Role role, @Nullable String leader) {
+    return switch (role) {
+      case LEADER -> {
+        if (leader == null) {
+          yield Role.CANDIDATE;
+        }
+        String self = context.getCluster().getMember().memberId().id();
+        yield leader.equals(self) ? Role.LEADER : Role.FOLLOWER;
+      }
+      case CANDIDATE -> Role.CANDIDATE;
+      case FOLLOWER, PROMOTABLE, PASSIVE -> leader == null ? Role.CANDIDATE : Role.FOLLOWER;
+      case INACTIVE -> isWaitingToJoin.getAsBoolean() ? Role.CANDIDATE : Role.INACTIVE;
+    };
+  }
+
+  /**
+   * Returns the log index up to which the replicated state is complete, including Raft's internal
+   * entries. May be called from any thread.
+   *
+   * @param stateMachineIndex the last index applied to the state machine
+   */
+  public long appliedIndex(long stateMachineIndex) {
+    long applied = context.getLastApplied();
+    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
+    // Atomix counts the entries in a received snapshot as applied, but loads the snapshot only when
+    // it applies the next entry.
+    boolean complete =
+        snapshot == null
+            || applied > snapshot.index()
+            || snapshot.index() <= ownSnapshotIndex.getAsLong();
+    // Keep the maximum, so that the reported index does not decrease while a received snapshot is
+    // waiting to be loaded.
+    highestAppliedIndex.accumulate(
+        complete ? Math.max(applied, stateMachineIndex) : stateMachineIndex);
+    return highestAppliedIndex.get();
+  }
+
+  /** Returns the names of the voting members. May be called from any thread. */
+  public List<String> voters() {
+    return context.getCluster().getMembers().stream()
+        .filter(member -> member.getType() == RaftMember.Type.ACTIVE)
+        .map(member -> member.memberId().id())
+        .toList();
+  }
+}

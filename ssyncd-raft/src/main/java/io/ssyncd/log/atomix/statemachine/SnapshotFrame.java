@@ -1,0 +1,242 @@
+package io.ssyncd.log.atomix.statemachine;
+
+import io.atomix.storage.buffer.BufferInput;
+import io.atomix.storage.buffer.BufferOutput;
+import io.ssyncd.log.atomix.roster.MemberList;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Objects;
+import java.util.zip.CRC32C;
+
+/**
+ * The format of ssyncd's state within an Atomix snapshot. A header (magic, version, last index) is
+ * followed by chunks of {@code length, running checksum, bytes}, and then by an empty chunk with
+ * the total size. This detects empty, truncated and corrupt snapshots. Since version 2, the payload
+ * starts with a length-prefixed {@link MemberList}.
+ */
+public final class SnapshotFrame {
+  /** The maximum payload size of one checksummed chunk. */
+  static final int CHUNK_BYTES = 64 * 1024;
+
+  /**
+   * The snapshot is synced after each this many bytes, because one large sync would delay Raft log
+   * syncs on the same disk.
+   */
+  private static final int SYNC_BYTES = 16 * CHUNK_BYTES;
+
+  private static final int MAGIC = 0x73737964;
+  private static final int VERSION = 2;
+  private static final int HEADER_BYTES = 16;
+  private static final int CHUNK_HEADER_BYTES = 8;
+
+  private SnapshotFrame() {}
+
+  /** Writes the header with the last index that the state machine has applied. */
+  static void writeHeader(BufferOutput<?> to, long lastIndex) {
+    to.writeInt(MAGIC);
+    to.writeInt(VERSION);
+    to.writeLong(lastIndex);
+  }
+
+  /**
+   * The decoded header of a snapshot.
+   *
+   * @param hasMembers whether the payload starts with the member list
+   * @param lastIndex the last index that the state machine had applied
+   */
+  public record Header(boolean hasMembers, long lastIndex) {}
+
+  /** Reads the header, and validates its magic number and version. */
+  public static Header readHeader(BufferInput<?> from) throws IOException {
+    if (from.remaining() < HEADER_BYTES) {
+      throw new IOException(
+          "the snapshot's header is truncated after " + from.remaining() + " bytes");
+    }
+    int magic = from.readInt();
+    if (magic != MAGIC) {
+      throw new IOException(
+          String.format(
+              "the snapshot begins with %08x, which is not ssyncd's magic number", magic));
+    }
+    int version = from.readInt();
+    if (version < 1 || version > VERSION) {
+      throw new IOException(
+          "the snapshot has format version "
+              + version
+              + ", but this release reads only versions 1 and 2");
+    }
+    return new Header(version >= 2, from.readLong());
+  }
+
+  /**
+   * Splits the written bytes into checksummed chunks. {@link #close} writes the end marker, without
+   * which the snapshot is invalid.
+   */
+  static final class Writer extends OutputStream {
+    private final BufferOutput<?> to;
+    private final byte[] chunk = new byte[CHUNK_BYTES];
+    private final CRC32C checksum = new CRC32C();
+    private int used;
+    private long total;
+
+    Writer(BufferOutput<?> to) {
+      this.to = to;
+    }
+
+    @Override
+    public void write(int b) {
+      if (used == chunk.length) {
+        flushChunk();
+      }
+      chunk[used++] = (byte) b;
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) {
+      Objects.checkFromIndexSize(offset, length, bytes.length);
+      int from = offset;
+      int left = length;
+      while (left > 0) {
+        if (used == chunk.length) {
+          flushChunk();
+        }
+        int part = Math.min(left, chunk.length - used);
+        System.arraycopy(bytes, from, chunk, used, part);
+        used += part;
+        from += part;
+        left -= part;
+      }
+    }
+
+    private void flushChunk() {
+      if (used == 0) {
+        return;
+      }
+      checksum.update(chunk, 0, used);
+      to.writeInt(used);
+      to.writeInt((int) checksum.getValue());
+      to.write(chunk, 0, used);
+      total += used;
+      used = 0;
+      if (total % SYNC_BYTES == 0) {
+        to.flush();
+      }
+    }
+
+    /**
+     * Writes the end marker. Must not be called after a write failure, because the marker declares
+     * the snapshot complete.
+     */
+    @Override
+    public void close() {
+      flushChunk();
+      to.writeInt(0);
+      to.writeInt((int) checksum.getValue());
+      to.writeLong(total);
+    }
+
+    long totalBytes() {
+      return total;
+    }
+  }
+
+  /**
+   * Reads the output of {@link Writer}, and verifies each chunk's checksum before it returns the
+   * chunk's bytes.
+   */
+  public static final class Reader extends InputStream {
+    private final BufferInput<?> from;
+    private final CRC32C checksum = new CRC32C();
+    private byte[] chunk = new byte[0];
+    private int position;
+    private long total;
+    private boolean ended;
+
+    public Reader(BufferInput<?> from) {
+      this.from = from;
+    }
+
+    @Override
+    public int read() throws IOException {
+      return fillBuffer(1) ? chunk[position++] & 0xff : -1;
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+      Objects.checkFromIndexSize(offset, length, bytes.length);
+      if (length == 0) {
+        return 0;
+      }
+      if (!fillBuffer(1)) {
+        return -1;
+      }
+      int part = Math.min(length, chunk.length - position);
+      System.arraycopy(chunk, position, bytes, offset, part);
+      position += part;
+      return part;
+    }
+
+    /** Skips the remaining bytes, so that all checksums and the end marker are verified. */
+    public void drain() throws IOException {
+      while (fillBuffer(1)) {
+        position = chunk.length;
+      }
+    }
+
+    private boolean fillBuffer(int wanted) throws IOException {
+      while (chunk.length - position < wanted && !ended) {
+        nextChunk();
+      }
+      return chunk.length - position >= wanted;
+    }
+
+    private void nextChunk() throws IOException {
+      requireRemaining(CHUNK_HEADER_BYTES);
+      int length = from.readInt();
+      int expected = from.readInt();
+      if (length < 0 || length > CHUNK_BYTES) {
+        throw new IOException(
+            "the snapshot chunk after byte "
+                + total
+                + " has an invalid length of "
+                + length
+                + " bytes");
+      }
+      chunk = new byte[length];
+      position = 0;
+      if (length > 0) {
+        requireRemaining(length);
+        from.read(chunk, 0, length);
+        checksum.update(chunk, 0, length);
+      }
+      if ((int) checksum.getValue() != expected) {
+        throw new IOException("the snapshot has a wrong checksum after " + total + " bytes");
+      }
+      total += length;
+      if (length == 0) {
+        verifyTrailer();
+      }
+    }
+
+    private void verifyTrailer() throws IOException {
+      ended = true;
+      requireRemaining(Long.BYTES);
+      long expected = from.readLong();
+      if (expected != total) {
+        throw new IOException(
+            "the snapshot has "
+                + total
+                + " bytes, but its stored length is "
+                + expected
+                + " bytes");
+      }
+    }
+
+    private void requireRemaining(int bytes) throws IOException {
+      if (from.remaining() < bytes) {
+        throw new IOException("the snapshot is truncated after " + total + " bytes");
+      }
+    }
+  }
+}

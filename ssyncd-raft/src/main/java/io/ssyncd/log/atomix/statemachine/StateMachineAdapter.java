@@ -1,0 +1,190 @@
+package io.ssyncd.log.atomix.statemachine;
+
+import io.atomix.storage.buffer.BufferInput;
+import io.atomix.storage.buffer.BufferOutput;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.atomix.roster.Membership;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects Atomix's service callbacks to the {@link StateMachine} and the member list. All methods
+ * except {@link CapturedState#writeTo} run on the state machine's thread. Any failure halts the
+ * member and is thrown as {@link FatalErrorHandler.HaltedError}.
+ */
+public final class StateMachineAdapter {
+  private final StateMachine machine;
+  private final AppliedIndex applied;
+  private final Membership membership;
+  private final FatalErrorHandler halt;
+  private boolean deferWriting;
+  private @Nullable CapturedState deferredState;
+
+  public StateMachineAdapter(
+      StateMachine machine, AppliedIndex applied, Membership membership, FatalErrorHandler halt) {
+    this.machine = machine;
+    this.applied = applied;
+    this.membership = membership;
+    this.halt = halt;
+  }
+
+  /** Applies a committed entry, and returns the outcome's code as a single byte. */
+  byte[] apply(long index, long atMs, byte[] entry) {
+    halt.throwIfHalted();
+    try {
+      Outcome outcome = machine.apply(index, atMs, entry);
+      applied.advanceTo(index);
+      return new byte[] {(byte) outcome.code()};
+    } catch (Throwable cause) {
+      throw halt.halt(
+          "cannot apply log entry "
+              + index
+              + " of "
+              + entry.length
+              + " bytes ("
+              + cause
+              + "); this member stops so that its replicated state does not diverge",
+          cause);
+    }
+  }
+
+  /** Applies a committed membership change, and returns an empty result. */
+  byte[] changeMembers(long index, byte[] change) {
+    halt.throwIfHalted();
+    try {
+      membership.apply(index, change);
+      return new byte[0];
+    } catch (Throwable cause) {
+      throw halt.halt(
+          "cannot apply the membership change in log entry "
+              + index
+              + " ("
+              + cause
+              + "); this member stops so that its member list does not diverge",
+          cause);
+    }
+  }
+
+  /** Returns the encoded last applied index, for which a read barrier must wait. */
+  byte[] lastIndex() {
+    halt.throwIfHalted();
+    return ByteBuffer.allocate(Long.BYTES).putLong(applied.get()).array();
+  }
+
+  /**
+   * Writes a snapshot synchronously, as Atomix requests when the disk is almost full. During {@link
+   * #captureDeferred}, it only captures the state.
+   */
+  void backup(BufferOutput<?> to) {
+    halt.throwIfHalted();
+    CapturedState now = new CapturedState();
+    if (deferWriting) {
+      deferredState = now;
+    } else {
+      now.writeTo(to);
+    }
+  }
+
+  /**
+   * Captures the state without writing it, so that another thread can append it to Atomix's
+   * snapshot header.
+   *
+   * @param snapshot makes Atomix take a snapshot on the state machine's thread
+   */
+  public CapturedState captureDeferred(Runnable snapshot) {
+    deferWriting = true;
+    try {
+      snapshot.run();
+      return Objects.requireNonNull(deferredState);
+    } finally {
+      deferWriting = false;
+      deferredState = null;
+    }
+  }
+
+  /** A point-in-time copy of the member list and the state machine's state. */
+  public final class CapturedState {
+    private final long index = applied.get();
+    private final byte[] roster = membership.roster().encode();
+    private final StateMachine.Snapshot machineSnapshot;
+
+    private CapturedState() {
+      try {
+        machineSnapshot = machine.takeSnapshot();
+      } catch (Throwable cause) {
+        throw haltOnFailure(cause);
+      }
+    }
+
+    /** Writes the captured state as a snapshot. May be called from any thread. */
+    public void writeTo(BufferOutput<?> to) {
+      halt.throwIfHalted();
+      try {
+        SnapshotFrame.writeHeader(to, index);
+        // Close this writer only on success, because closing writes the marker that declares the
+        // snapshot complete.
+        SnapshotFrame.Writer out = new SnapshotFrame.Writer(to);
+        DataOutputStream head = new DataOutputStream(out);
+        head.writeInt(roster.length);
+        head.write(roster);
+        machineSnapshot.writeTo(out);
+        out.close();
+      } catch (Throwable cause) {
+        throw haltOnFailure(cause);
+      }
+    }
+
+    private FatalErrorHandler.HaltedError haltOnFailure(Throwable cause) {
+      return halt.halt(
+          "cannot write the snapshot at index "
+              + index
+              + " ("
+              + cause
+              + "); this member stops so that it does not keep an incomplete snapshot",
+          cause);
+    }
+  }
+
+  void restore(BufferInput<?> from) {
+    halt.throwIfHalted();
+    try {
+      SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
+      SnapshotFrame.Reader in = new SnapshotFrame.Reader(from);
+      MemberList roster = header.hasMembers() ? readRoster(in) : null;
+      machine.readSnapshot(in);
+      in.drain();
+      if (roster != null) {
+        membership.adopt(roster);
+      }
+      applied.advanceTo(header.lastIndex());
+    } catch (Throwable cause) {
+      throw halt.halt(
+          "cannot read the snapshot ("
+              + cause
+              + "), so this member stops; if the other members are in sync, let it rejoin with an"
+              + " empty log, as docs/operations/membership.md describes",
+          cause);
+    }
+  }
+
+  private static MemberList readRoster(InputStream in) throws IOException {
+    DataInputStream head = new DataInputStream(in);
+    int length = head.readInt();
+    if (length < 0 || length > MemberList.MAX_BYTES) {
+      throw new IOException(
+          "the snapshot's member list has an invalid length of " + length + " bytes");
+    }
+    byte[] bytes = new byte[length];
+    head.readFully(bytes);
+    return MemberList.decode(bytes);
+  }
+}

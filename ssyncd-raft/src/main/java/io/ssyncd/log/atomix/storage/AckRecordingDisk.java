@@ -1,0 +1,53 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.ssyncd.log.atomix.disk.AckLedger;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Syncs the log and then records the synced index in the {@link AckLedger}, before any entry is
+ * acknowledged. A truncation waits for a running sync, so that the recorded index never exceeds the
+ * end of the log.
+ */
+public final class AckRecordingDisk implements LogSyncer.Disk {
+  private final LogSyncer.@Nullable Disk disk;
+  private final LogEnd logEnd;
+  private final AckLedger acks;
+
+  /**
+   * @param disk syncs the log segments, or null if fsync is disabled
+   */
+  public AckRecordingDisk(LogSyncer.@Nullable Disk disk, LogEnd logEnd, AckLedger acks) {
+    this.disk = disk;
+    this.logEnd = logEnd;
+    this.acks = acks;
+  }
+
+  @Override
+  public synchronized void sync() throws IOException {
+    LogEnd.Position position = logEnd.current();
+    if (disk != null) {
+      disk.sync();
+    }
+    acks.raiseIndex(position.term(), position.index(), disk != null);
+  }
+
+  /** Records the end of the log if fsync is disabled. The recorded index is then only advisory. */
+  public void recordIfSyncDisabled() throws IOException {
+    if (disk == null) {
+      sync();
+    }
+  }
+
+  /**
+   * Lowers the recorded acknowledged index. Must be called before the log is truncated or reset
+   * after that index.
+   */
+  synchronized void beforeTruncation(long index) throws IOException {
+    logEnd.truncateTo(index);
+    acks.lowerIndex(index);
+    if (disk != null) {
+      disk.beforeTruncation();
+    }
+  }
+}

@@ -1,0 +1,31 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.storage.RaftStorage;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.atomix.protocols.raft.storage.system.MetaStore;
+import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.codec.RaftTypes;
+
+/**
+ * An Atomix metadata store that also keeps a checksummed copy of the Raft configuration. Atomix
+ * 3.1.12 overwrites its own file in place and without a checksum. The copy is written first and
+ * atomically, and takes precedence at startup, see {@link ConfigurationFile}.
+ *
+ * <p>Used on the Raft thread.
+ */
+public final class ConfigurationStore extends MetaStore {
+  private final ChecksummedFile backupCopy;
+  private final Serializer serializer = Serializer.using(RaftTypes.STORAGE);
+
+  public ConfigurationStore(RaftStorage storage) {
+    super(storage, Serializer.using(RaftTypes.STORAGE));
+    this.backupCopy = ConfigurationFile.backupFile(storage.directory().toPath());
+  }
+
+  @Override
+  public synchronized void storeConfiguration(Configuration configuration) {
+    backupCopy.write(serializer.encode(configuration));
+    super.storeConfiguration(configuration);
+  }
+}

@@ -1,0 +1,192 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.storage.log.RaftLogReader;
+import io.atomix.protocols.raft.storage.log.RaftLogWriter;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.storage.StorageException;
+import io.atomix.storage.journal.Indexed;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import java.io.IOException;
+import java.util.function.LongSupplier;
+
+/**
+ * Intercepts every append to and truncation of the Raft log. It marks the log as needing a sync,
+ * and keeps space allocated through {@link SegmentPreallocator}. Before a truncation it lowers the
+ * stored acknowledged index. Only an append from a leader of a newer term truncates the log (Raft
+ * paper, section 5.3).
+ *
+ * <p>Runs on the Raft thread.
+ */
+public final class GuardedLogWriter extends RaftLogWriter {
+  private final RaftLogWriter delegate;
+  private final RaftLogReader reader;
+  private final LongSupplier commitIndex;
+  private final SegmentPreallocator preallocator;
+  private final LogEnd logEnd;
+  private final AckRecordingDisk ledger;
+  private final LogSyncer syncer;
+  private final LogCounters counters;
+  private final FatalErrorHandler halt;
+
+  /**
+   * The components that take part in each log write.
+   *
+   * @param logEnd tracks the last entry of the log
+   * @param ledger stores the acknowledged index, which is lowered before a truncation
+   * @param syncer is notified of every write
+   */
+  public record Guards(
+      SegmentPreallocator preallocator,
+      LogEnd logEnd,
+      AckRecordingDisk ledger,
+      LogSyncer syncer,
+      LogCounters counters,
+      FatalErrorHandler halt) {}
+
+  /**
+   * @param reader the log reader that Atomix's Raft roles share
+   * @param commitIndex supplies the commit index, up to which the log is never truncated
+   * @throws IOException if the end of the log cannot be determined
+   */
+  public GuardedLogWriter(
+      RaftLogWriter delegate, RaftLogReader reader, LongSupplier commitIndex, Guards guards)
+      throws IOException {
+    super(null, null);
+    this.delegate = delegate;
+    this.reader = reader;
+    this.commitIndex = commitIndex;
+    this.preallocator = guards.preallocator;
+    this.logEnd = guards.logEnd;
+    this.ledger = guards.ledger;
+    this.syncer = guards.syncer;
+    this.counters = guards.counters;
+    this.halt = guards.halt;
+    zeroSegmentTail();
+  }
+
+  private interface IoAction {
+    void run() throws IOException;
+  }
+
+  private void runOrHalt(IoAction step) {
+    halt.throwIfHalted();
+    try {
+      step.run();
+    } catch (IOException e) {
+      throw halt.halt("cannot write to the Raft log: " + e, e);
+    }
+  }
+
+  @Override
+  public <T extends RaftLogEntry> Indexed<T> append(T entry) {
+    runOrHalt(preallocator::preallocateNextEntry);
+    Indexed<T> appended;
+    try {
+      appended = delegate.append(entry);
+    } catch (StorageException.TooLarge e) {
+      counters.tooLarge.increment();
+      throw e; // An oversized entry fails only its own proposal, so the member does not halt.
+    } catch (StorageException | InternalError e) {
+      // The disk is probably full; the JVM reports SIGBUS in a mapped file as an InternalError.
+      // Halt, because Atomix would remain the leader without responding to any request.
+      throw halt.halt("cannot write to the Raft log, probably because the disk is full: " + e, e);
+    }
+    logEnd.advanceTo(entry.term(), appended.index());
+    syncer.markDirty();
+    runOrHalt(() -> preallocator.onAppended(appended.size()));
+    return appended;
+  }
+
+  @Override
+  public void append(Indexed<RaftLogEntry> entry) {
+    throw new UnsupportedOperationException("appending at a given log index is not supported");
+  }
+
+  @Override
+  public void truncate(long index) {
+    if (index < delegate.getLastIndex()) {
+      if (index < commitIndex.getAsLong()) {
+        // Atomix checks this too, but only after the stored acknowledged index would have been
+        // lowered.
+        throw new IndexOutOfBoundsException(
+            "cannot truncate the Raft log at index "
+                + index
+                + " because committed entries would be lost");
+      }
+      prepareTruncation(index);
+      delegate.truncate(index);
+      runOrHalt(this::zeroSegmentTail);
+    }
+  }
+
+  /**
+   * Discards the local log and restarts it at the given index, unless all entries before that index
+   * are present and committed. Atomix calls this when the leader sends entries from the start of
+   * its own log. The shared log reader is reset too, because its segment may have been closed, see
+   * {@link ReaderSafeCompaction}. Atomix itself moves the state machine's reader.
+   */
+  @Override
+  public void reset(long index) {
+    if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
+      return;
+    }
+    // Lower the acknowledged index to 0, because Atomix deletes the segments and the disk's content
+    // is unknown until the next sync. Meanwhile, the snapshot's index guards votes and candidacy.
+    prepareTruncation(0);
+    delegate.reset(index);
+    reader.reset(index);
+    logEnd.advanceTo(logEnd.current().term(), delegate.getLastIndex());
+    runOrHalt(this::zeroSegmentTail);
+  }
+
+  /**
+   * Zeroes any stale bytes after the end of the log, and syncs before new entries overwrite them.
+   * The disk may reorder writes, so a crash could otherwise leave a truncated entry that appears to
+   * follow a new one.
+   */
+  private void zeroSegmentTail() throws IOException {
+    if (preallocator.locateEndAndZeroTail()) {
+      ledger.sync();
+    }
+  }
+
+  private void prepareTruncation(long index) {
+    if (index < delegate.getLastIndex()) {
+      counters.truncations.increment();
+    }
+    runOrHalt(() -> ledger.beforeTruncation(index));
+    syncer.markDirty();
+  }
+
+  @Override
+  public long getLastIndex() {
+    return delegate.getLastIndex();
+  }
+
+  @Override
+  public Indexed<RaftLogEntry> getLastEntry() {
+    return delegate.getLastEntry();
+  }
+
+  @Override
+  public long getNextIndex() {
+    return delegate.getNextIndex();
+  }
+
+  @Override
+  public void commit(long index) {
+    delegate.commit(index);
+  }
+
+  @Override
+  public void flush() {
+    delegate.flush();
+  }
+
+  @Override
+  public void close() {
+    delegate.close();
+  }
+}

@@ -1,0 +1,61 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.guard.LeaderStickiness;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs each new leader, and warns once for each leader that is lost.
+ *
+ * <p>A vote request does not show whether it belongs to a leadership transfer. But an unplanned
+ * election needs a pre-vote, which succeeds only after contact with the leader is lost (see {@link
+ * LeaderStickiness}). A leader that was still in contact when it was replaced has therefore
+ * transferred leadership. Thread-safe.
+ */
+public final class LeaderChangeLogger {
+  private static final Logger log = LoggerFactory.getLogger(LeaderChangeLogger.class);
+
+  private final String self;
+  private final Predicate<String> inContact;
+  private @Nullable String leader;
+  private long term;
+
+  /**
+   * @param inContact tests whether the named leader was recently in contact; for the local member,
+   *     tests whether a majority was
+   */
+  public LeaderChangeLogger(String self, Predicate<String> inContact) {
+    this.self = self;
+    this.inContact = inContact;
+  }
+
+  public synchronized void update(RaftView view) {
+    String former = leader;
+    String next = view.leader();
+    boolean changed = next == null ? former != null : !next.equals(former) || view.term() != term;
+    if (!changed) {
+      return;
+    }
+    leader = next;
+    term = view.term();
+    if (former != null && !former.equals(next) && !inContact.test(former)) {
+      warnLeaderLost(former);
+    }
+    if (self.equals(next)) {
+      log.info("This member is now the leader (term {}).", term);
+    } else if (next != null) {
+      log.info("{} is now the leader (term {}).", next, term);
+    }
+  }
+
+  private void warnLeaderLost(String former) {
+    if (former.equals(self)) {
+      log.warn("This member lost leadership because it had no contact with a quorum.");
+    } else {
+      log.warn("Lost contact with the leader {}. Check that host and the network to it.", former);
+    }
+  }
+}

@@ -1,0 +1,203 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.storage.RaftStorage;
+import io.atomix.storage.StorageLevel;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogFigures;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.atomix.codec.RaftTypes;
+import io.ssyncd.log.atomix.disk.CompactedSegments;
+import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.disk.LogCheck;
+import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.io.DiskErrors;
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.AccessMode;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+
+/**
+ * Manages the Raft log directory: validates it at startup, configures Atomix's storage, and reports
+ * disk usage.
+ */
+public final class LogFiles {
+  /**
+   * The largest entry that Atomix's storage accepts. Each log reader allocates a buffer of twice
+   * this size.
+   */
+  public static final int MAX_ENTRY_BYTES = 160 * 1024;
+
+  /** An upper bound on the overhead that Atomix adds to each entry's payload. */
+  public static final int ENVELOPE_BYTES = 1024;
+
+  /**
+   * The prefix of Atomix's file names. It must never change, because existing data directories
+   * depend on it.
+   */
+  public static final String PREFIX = "ssyncd";
+
+  private static final double MINIMAL_FREE_RATIO = 1e-9;
+
+  private final Path directory;
+
+  public LogFiles(LogConfig config) {
+    this.directory = config.directory();
+  }
+
+  /** Creates the log directory if it is missing, and checks that it is writable. */
+  public void ensureWritableDirectory() throws LogRefusedException {
+    try {
+      createDirectoryDurably(directory.toAbsolutePath());
+      if (!DiskErrors.isAccessible(directory, AccessMode.WRITE)) {
+        throw new LogRefusedException(
+            "The Raft log directory " + directory + " is not writable. Check its owner and mode.");
+      }
+    } catch (IOException e) {
+      throw new LogRefusedException(
+          "Cannot use " + directory + " as the Raft log directory: " + e, e);
+    }
+  }
+
+  /**
+   * Checks that the lock file is readable. Atomix discards the cause when that read fails, which
+   * would hide a disk error.
+   */
+  private void requireReadableLock() throws LogRefusedException {
+    Path lock = directory.resolve("." + PREFIX + ".lock");
+    try (InputStream in = Files.newInputStream(lock)) {
+      int unused = in.read();
+    } catch (NoSuchFileException firstStart) {
+      // The lock file does not exist before the first start, and Atomix will create it.
+    } catch (IOException e) {
+      throw new LogRefusedException("Cannot read the lock file " + lock + ": " + e, e);
+    }
+  }
+
+  /**
+   * Creates a private directory like {@link OwnFiles#makeDirectory}, and syncs its parent so that
+   * it survives a power failure.
+   */
+  private static void createDirectoryDurably(Path path) throws IOException {
+    Path parent = path.getParent();
+    if (parent == null || Files.isDirectory(path)) {
+      return;
+    }
+    createDirectoryDurably(parent);
+    OwnFiles.makeDirectory(path);
+    SegmentFiles.syncDirectory(parent);
+  }
+
+  /**
+   * Verifies all snapshots and log segments against the recorded votes and acknowledgements, and
+   * discards an incomplete write at the end of the log.
+   *
+   * @return the last index of the log
+   * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
+   */
+  public long verifyAndRecover(Ledgers ledgers) throws LogRefusedException {
+    try {
+      compactedSegments().deleteRenamed();
+    } catch (IOException e) {
+      throw new LogRefusedException("Cannot delete leftover files in " + directory + ": " + e, e);
+    }
+    requireReadableLock();
+    SnapshotCheck snapshots = new SnapshotCheck(directory);
+    snapshots.verifyAll();
+    LogCheck log = new LogCheck(directory, PREFIX, MAX_ENTRY_BYTES);
+    long last;
+    try {
+      last = log.verifyAndRecover(ledgers, snapshots.newestValidIndex());
+    } catch (LogRefusedException e) {
+      snapshots.requireNoDiskError();
+      throw snapshots.describeDamage() == null
+          ? e
+          : new LogRefusedException(
+              snapshots.describeDamage()
+                  + ". This member cannot start without that snapshot. "
+                  + e.getMessage(),
+              e);
+    }
+    snapshots.quarantineDamaged();
+    if (last > 0) {
+      ConfigurationFile.verifyAndRepair(directory);
+    }
+    return last;
+  }
+
+  public RaftStorage buildStorage(int segmentBytes) {
+    return RaftStorage.builder()
+        .withPrefix(PREFIX)
+        .withDirectory(directory.toFile())
+        .withStorageLevel(StorageLevel.MAPPED)
+        .withMaxSegmentSize(segmentBytes)
+        .withMaxEntrySize(MAX_ENTRY_BYTES)
+        // With these settings and the constant high load that ServerContext reports, Atomix takes
+        // its own snapshots only when the disk is almost full.
+        .withDynamicCompaction(true)
+        .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
+        .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)
+        .withFlushOnCommit(false)
+        .withNamespace(RaftTypes.STORAGE)
+        .build();
+  }
+
+  CompactedSegments compactedSegments() {
+    return new CompactedSegments(directory, PREFIX);
+  }
+
+  /**
+   * Deletes the compacted log segments and corrupt snapshots that the latest snapshot has
+   * superseded.
+   */
+  void deleteObsoleteFiles() throws IOException {
+    compactedSegments().deleteRenamed();
+    SnapshotFiles.deleteDamaged(directory);
+  }
+
+  /**
+   * Returns the current disk usage of the log. A snapshot that is still being written is not
+   * counted.
+   */
+  public LogFigures diskUsage() {
+    int segments = 0;
+    long bytes = 0;
+    long index = 0;
+    long snapshotBytes = 0;
+    long atMs = 0;
+    File[] files = directory.toFile().listFiles((in, name) -> name.startsWith(PREFIX + "-"));
+    for (File file : files == null ? new File[0] : files) {
+      String name = file.getName();
+      if (name.endsWith(".log")) {
+        segments++;
+        bytes += file.length();
+      } else if (name.matches(PREFIX + "-\\d{1,18}\\.snapshot")) {
+        long fileIndex = Long.parseLong(name.replaceAll("\\D", ""));
+        if (fileIndex > index) {
+          index = fileIndex;
+          snapshotBytes = file.length();
+          atMs = file.lastModified();
+        }
+      }
+    }
+    return new LogFigures(segments, bytes, index, snapshotBytes, atMs);
+  }
+
+  /**
+   * Returns the total size of the log segments. Each segment has its full size from its creation.
+   */
+  long logBytes() {
+    File[] files =
+        directory
+            .toFile()
+            .listFiles((in, name) -> name.startsWith(PREFIX) && name.endsWith(".log"));
+    long bytes = 0;
+    for (File file : files == null ? new File[0] : files) {
+      bytes += file.length();
+    }
+    return bytes;
+  }
+}

@@ -1,0 +1,116 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.LogCounters;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Syncs the Raft log to disk before entries are acknowledged (Raft paper, Figure 2). All callers
+ * that arrive during a sync share the next one (group commit). This class is needed because
+ * Atomix's {@code flushOnCommit} has no effect.
+ *
+ * <p>Thread-safe.
+ */
+public final class LogSyncer {
+  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
+
+  private final @Nullable Disk disk;
+  private final Executor thread;
+  private final FatalErrorHandler halt;
+  private final LogCounters counters;
+  private boolean dirty;
+  private @Nullable CompletableFuture<Void> running;
+  private @Nullable CompletableFuture<Void> next;
+
+  /** Syncs all previous log writes to disk, so that they survive a power failure. */
+  @FunctionalInterface
+  public interface Disk {
+    void sync() throws IOException;
+
+    /**
+     * Called between syncs before the log is truncated or reset, after which any segment may have
+     * changed.
+     */
+    default void beforeTruncation() {}
+  }
+
+  /**
+   * @param disk syncs the log segments, or null if fsync is disabled
+   * @param thread runs the syncs, one at a time
+   */
+  public LogSyncer(
+      @Nullable Disk disk, Executor thread, FatalErrorHandler halt, LogCounters counters) {
+    this.disk = disk;
+    this.thread = thread;
+    this.halt = halt;
+    this.counters = counters;
+    // Start dirty, because the writes of a previous process that was killed may not have reached
+    // the disk.
+    this.dirty = disk != null;
+  }
+
+  /** Records that the log has changes that are not synced yet. */
+  synchronized void markDirty() {
+    dirty = disk != null;
+  }
+
+  /** Returns a future that completes when all log writes before this call are on disk. */
+  public synchronized CompletableFuture<Void> whenSynced() {
+    if (!dirty) {
+      return running == null ? DONE : running;
+    }
+    CompletableFuture<Void> sharedSync = next;
+    if (sharedSync == null) {
+      sharedSync = new CompletableFuture<>();
+      next = sharedSync;
+      thread.execute(this::runSync);
+    }
+    return sharedSync;
+  }
+
+  private void runSync() {
+    CompletableFuture<Void> batch;
+    synchronized (this) {
+      batch = next;
+      running = batch;
+      next = null;
+      dirty = false;
+    }
+    @Nullable Throwable error = sync();
+    synchronized (this) {
+      running = null;
+      // Stay dirty after a failure, so that a request that arrives before the member halts is not
+      // acknowledged as synced.
+      dirty |= error != null;
+    }
+    if (batch == null) {
+      return;
+    }
+    if (error == null) {
+      batch.complete(null);
+    } else {
+      batch.completeExceptionally(error);
+    }
+  }
+
+  private @Nullable Throwable sync() {
+    Disk to = disk;
+    try {
+      halt.throwIfHalted();
+      if (to != null) {
+        to.sync();
+        counters.syncs.increment();
+      }
+      return null;
+    } catch (FatalErrorHandler.HaltedError e) {
+      return e;
+    } catch (IOException | RuntimeException e) {
+      // Do not retry a failed fsync: the disk's content is unknown, and a second fsync could
+      // falsely report success.
+      return halt.halt("cannot sync the Raft log to disk: " + e, e);
+    }
+  }
+}

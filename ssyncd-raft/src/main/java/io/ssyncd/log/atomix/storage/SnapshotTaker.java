@@ -1,0 +1,326 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.service.RaftServiceContext;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
+import io.atomix.utils.time.WallClockTimestamp;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Takes snapshots and compacts the Raft log (Raft paper, section 7). A snapshot is due when the log
+ * exceeds both a threshold and the size of the last snapshot. This limits total writes to twice the
+ * log's volume.
+ *
+ * <p>The state machine's thread only captures the state, and a writer thread saves it while entries
+ * continue to be applied. A snapshot takes effect when it is finalised by a rename, see {@link
+ * SyncedSnapshotStore}. Finalising waits until the next entry is applied, because Atomix would
+ * otherwise reload the snapshot. It also waits until reachable followers have passed the snapshot's
+ * index, because Atomix would otherwise send them the snapshot instead of a few entries.
+ *
+ * <p>Runs on the Raft thread, except that {@link #captureState} runs on the state machine's thread
+ * and file I/O on the writer thread. Any thread may call {@link #requestSnapshot} and {@link
+ * #stop}.
+ */
+public final class SnapshotTaker {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
+
+  /**
+   * The maximum time for which finalising a snapshot waits for the next entry and for followers to
+   * catch up.
+   */
+  private static final long MAX_FINALIZE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** The maximum time for which shutdown waits for a snapshot that is being written. */
+  private static final long STOP_TIMEOUT_SECONDS = 10;
+
+  private final RaftContext context;
+  private final StateMachineAdapter replica;
+  private final LogFiles files;
+  private final long thresholdBytes;
+  private final FatalErrorHandler halt;
+  private final ThreadPoolExecutor writer;
+  private final List<CompletableFuture<Void>> currentWaiters = new ArrayList<>();
+  private final List<CompletableFuture<Void>> nextWaiters = new ArrayList<>();
+  private final Set<CompletableFuture<Void>> pendingRequests = ConcurrentHashMap.newKeySet();
+  private volatile boolean stopped;
+  private Runnable onWritten = () -> {};
+  private boolean writing;
+  private @Nullable WrittenSnapshot awaitingFinalization;
+  private long lastSnapshotBytes;
+  private volatile long ownIndex;
+
+  private record WrittenSnapshot(Snapshot snapshot, long bytes, long writtenAtNanos) {}
+
+  /**
+   * @param files the directory with the log segments and snapshots
+   * @param thresholdBytes the log size above which a snapshot is taken
+   */
+  public SnapshotTaker(
+      RaftContext context,
+      StateMachineAdapter replica,
+      LogFiles files,
+      long thresholdBytes,
+      FatalErrorHandler halt) {
+    this.context = context;
+    this.replica = replica;
+    this.files = files;
+    this.thresholdBytes = thresholdBytes;
+    this.halt = halt;
+    this.writer =
+        new ThreadPoolExecutor(
+            1,
+            1,
+            1,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            Threads.daemonFactory("ssyncd-snapshot-" + context.getName()));
+    writer.allowCoreThreadTimeOut(true);
+  }
+
+  /**
+   * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
+   * requested.
+   */
+  public void tick() {
+    WrittenSnapshot pending = awaitingFinalization;
+    if (pending != null) {
+      if (isReadyToFinalize(pending)) {
+        awaitingFinalization = null;
+        finalizeSnapshot(pending);
+      }
+    } else if (!writing && (!currentWaiters.isEmpty() || isSnapshotDue())) {
+      startSnapshot();
+    }
+  }
+
+  /**
+   * Requests a snapshot regardless of the log's size.
+   *
+   * @param appendNoOp appends an entry, which an idle log needs before the snapshot can be
+   *     finalised
+   * @return completes when a snapshot started after this call is finalised and the log is
+   *     compacted; fails with {@link LogUnavailableException} if the log closes first
+   */
+  public CompletableFuture<Void> requestSnapshot(Runnable appendNoOp) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    pendingRequests.add(done);
+    var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
+    executeUnlessStopped(() -> addWaiter(done, appendNoOp), context.getThreadContext());
+    if (stopped) {
+      stop();
+    }
+    return done;
+  }
+
+  private void addWaiter(CompletableFuture<Void> done, Runnable appendNoOp) {
+    onWritten = appendNoOp;
+    // A snapshot in progress predates this request, so the caller must wait for the next one.
+    (writing || awaitingFinalization != null ? nextWaiters : currentWaiters).add(done);
+  }
+
+  /** Fails all pending snapshot requests, and waits for the writer thread to stop. */
+  public void stop() {
+    stopped = true;
+    LogUnavailableException why = new LogUnavailableException("the Raft log is closed");
+    pendingRequests.forEach(done -> done.completeExceptionally(why));
+    writer.shutdown();
+    try {
+      if (!writer.awaitTermination(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+        log.warn(
+            "Stopping while a snapshot is still being written. The next start deletes the"
+                + " incomplete file.");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * Returns the index of the latest snapshot that this process took itself, or 0 if it took none.
+   */
+  public long lastOwnSnapshotIndex() {
+    return ownIndex;
+  }
+
+  private boolean isSnapshotDue() {
+    long applied = context.getLastApplied();
+    return context.getLog().isCompactable(applied)
+        && files.logBytes() > Math.max(thresholdBytes, lastSnapshotBytes);
+  }
+
+  private void startSnapshot() {
+    writing = true;
+    context.getServiceManager().executor().execute(this::captureState);
+  }
+
+  /**
+   * Captures the state for a snapshot. Runs on the state machine's thread, so no entry is applied
+   * meanwhile.
+   */
+  private void captureState() {
+    halt.throwIfHalted();
+    long index = context.getLastApplied();
+    Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
+    if (current != null && index <= current.index()) {
+      // The current snapshot already covers this index. The in-memory state may even be older,
+      // because Atomix loads a received snapshot only when it applies the next entry.
+      executeUnlessStopped(this::onSnapshotUnnecessary, context.getThreadContext());
+      return;
+    }
+    String failure = "cannot write the snapshot at index " + index;
+    try {
+      Snapshot snapshot = context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
+      List<ServiceSnapshot> parts = new ArrayList<>();
+      for (RaftServiceContext service : context.getServices()) {
+        parts.add(new ServiceSnapshot(service, replica, snapshot));
+      }
+      runOnWriterThread(() -> write(snapshot, parts), failure);
+    } catch (RuntimeException e) {
+      throw halt.halt(failure + ": " + e, e);
+    }
+  }
+
+  /** Runs a slow task on the snapshot writer thread, and halts the member if the task fails. */
+  private void runOnWriterThread(Runnable task, String failure) {
+    executeUnlessStopped(
+        () -> {
+          try {
+            task.run();
+          } catch (FatalErrorHandler.HaltedError e) {
+            log.debug("Abandoning the snapshot because the Raft log has halted.", e);
+          } catch (RuntimeException | Error e) {
+            FatalErrorHandler.HaltedError unused = halt.halt(failure + ": " + e, e);
+          }
+        },
+        writer);
+  }
+
+  /** Submits a task to an executor, and drops the task if the executor has been shut down. */
+  private static void executeUnlessStopped(Runnable task, Executor to) {
+    try {
+      to.execute(task);
+    } catch (RejectedExecutionException e) {
+      log.debug("Abandoning the snapshot because the Raft log is closed.", e);
+    }
+  }
+
+  private void write(Snapshot snapshot, List<ServiceSnapshot> parts) {
+    long bytes;
+    try (SnapshotWriter to = snapshot.openWriter()) {
+      parts.forEach(part -> part.writeTo(to.buffer()));
+      bytes = to.buffer().position();
+    }
+    if (stopped) {
+      snapshot.delete();
+    } else {
+      executeUnlessStopped(() -> onSnapshotWritten(snapshot, bytes), context.getThreadContext());
+    }
+  }
+
+  /**
+   * Completes the pending requests without a new snapshot, because the current one already covers
+   * the last applied index.
+   */
+  private void onSnapshotUnnecessary() {
+    writing = false;
+    completeWaiters();
+  }
+
+  private void onSnapshotWritten(Snapshot snapshot, long bytes) {
+    writing = false;
+    awaitingFinalization = new WrittenSnapshot(snapshot, bytes, System.nanoTime());
+    if (!currentWaiters.isEmpty()) {
+      onWritten.run();
+    }
+  }
+
+  private boolean isReadyToFinalize(WrittenSnapshot finished) {
+    if (System.nanoTime() - finished.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
+      return true;
+    }
+    if (context.getLastApplied() <= finished.snapshot.index()) {
+      return false;
+    }
+    if (context.getRole() != RaftServer.Role.LEADER) {
+      return true;
+    }
+    for (RaftMemberContext member : context.getCluster().getActiveMemberStates()) {
+      if (member.getFailureCount() == 0 && member.getMatchIndex() <= finished.snapshot.index()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void finalizeSnapshot(WrittenSnapshot finished) {
+    writing = true;
+    runOnWriterThread(
+        () -> {
+          // This call returns only when the snapshot is durable, so the log can safely be compacted
+          // afterwards.
+          finished.snapshot.complete();
+          ownIndex = finished.snapshot.index();
+          executeUnlessStopped(() -> compact(finished), context.getThreadContext());
+        },
+        "cannot save the snapshot at index " + finished.snapshot.index());
+  }
+
+  private void compact(WrittenSnapshot finished) {
+    try {
+      ReaderSafeCompaction.compact(context, files.compactedSegments(), finished.snapshot.index());
+    } catch (IOException e) {
+      throw halt.halt(
+          "cannot compact the Raft log before index " + finished.snapshot.index() + ": " + e, e);
+    }
+    runOnWriterThread(
+        () -> {
+          try {
+            files.deleteObsoleteFiles();
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+          executeUnlessStopped(() -> onCompacted(finished), context.getThreadContext());
+        },
+        "cannot delete the log segments before index " + finished.snapshot.index());
+  }
+
+  private void onCompacted(WrittenSnapshot finished) {
+    writing = false;
+    lastSnapshotBytes = finished.bytes;
+    log.info(
+        "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
+        finished.bytes,
+        finished.snapshot.index(),
+        files.logBytes());
+    completeWaiters();
+  }
+
+  private void completeWaiters() {
+    List<CompletableFuture<Void>> done = new ArrayList<>(currentWaiters);
+    currentWaiters.clear();
+    currentWaiters.addAll(nextWaiters);
+    nextWaiters.clear();
+    done.forEach(future -> future.complete(null));
+  }
+}

@@ -1,0 +1,53 @@
+package io.ssyncd.log.atomix.base;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
+import org.junit.jupiter.api.Test;
+
+class PeriodicRaftTasksTest {
+  private final List<String> ran = new ArrayList<>();
+  private final LongAdder failed = new LongAdder();
+
+  /** The snapshots were not looked after as long as a part before them failed. */
+  @Test
+  void failingTaskDoesNotPreventOtherTasks() {
+    PeriodicRaftTasks parts =
+        new PeriodicRaftTasks(failed)
+            .add("first", () -> ran.add("first"))
+            .add("bad", this::throwsAlways)
+            .add("worse", this::throwsAnError)
+            .add("last", () -> ran.add("last"));
+    parts.run();
+    parts.run();
+    assertThat(ran).containsExactly("first", "last", "first", "last");
+    assertThat(failed.sum()).isEqualTo(4);
+  }
+
+  @Test
+  void haltPropagatesAndIsNotCountedAsTaskFailure() {
+    FatalErrorHandler halt = new FatalErrorHandler(why -> {});
+    PeriodicRaftTasks parts =
+        new PeriodicRaftTasks(failed)
+            .add("ledger", () -> halted(halt))
+            .add("snapshots", () -> ran.add("snapshots"));
+    assertThatThrownBy(parts::run).isInstanceOf(FatalErrorHandler.HaltedError.class);
+    assertThat(ran).isEmpty();
+    assertThat(failed.sum()).isZero();
+  }
+
+  private void throwsAlways() {
+    throw new IllegalStateException("on purpose");
+  }
+
+  private void throwsAnError() {
+    throw new AssertionError("on purpose");
+  }
+
+  private static void halted(FatalErrorHandler halt) {
+    throw halt.halt("on purpose", new IllegalStateException("on purpose"));
+  }
+}

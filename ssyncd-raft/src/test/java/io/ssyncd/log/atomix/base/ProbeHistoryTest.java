@@ -1,0 +1,64 @@
+package io.ssyncd.log.atomix.base;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+class ProbeHistoryTest {
+  private static final long PROBE_INTERVAL = 250_000_000;
+
+  private final ProbeHistory out = new ProbeHistory();
+  private final ProbeHistory in = new ProbeHistory();
+  private long now = -10 * PROBE_INTERVAL;
+
+  /** Lets some probe intervals pass; returns whether a one-way fault was reported in any. */
+  private boolean pass(int intervals, ProbeHistory... working) {
+    boolean reported = false;
+    for (int i = 0; i < intervals; i++) {
+      now += PROBE_INTERVAL;
+      for (ProbeHistory direction : working) {
+        direction.recordSuccess(now);
+        reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
+      }
+      reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
+    }
+    return reported;
+  }
+
+  @Test
+  void reportsADirectionThatStopsUntilItWorksAgain() {
+    assertThat(pass(20, out, in)).isFalse();
+    assertThat(pass(9, out)).isFalse();
+    assertThat(pass(1, out)).isTrue();
+    assertThat(in.isOnlyWorkingDirection(out, now)).isFalse();
+    assertThat(pass(1, in, out)).isFalse();
+  }
+
+  @Test
+  void reportsADirectionThatNeverWorked() {
+    assertThat(pass(10, out)).isFalse();
+    assertThat(pass(1, out)).isTrue();
+  }
+
+  @Test
+  void ignoresAMemberThatDiesAndReconnectsOneDirectionFirst() {
+    assertThat(pass(20, out, in)).isFalse();
+    assertThat(pass(40)).isFalse();
+    assertThat(out.hasRecentSuccess(now)).isFalse();
+    assertThat(pass(8, out)).isFalse();
+    assertThat(pass(20, out, in)).isFalse();
+  }
+
+  @Test
+  void keepsCountingTheTimeSinceTheLastProbe() {
+    ProbeHistory probes = new ProbeHistory();
+    assertThat(probes.timeSinceLastSuccess(0)).isNull();
+
+    probes.recordSuccess(Duration.ofSeconds(1).toNanos());
+    probes.recordSuccess(Duration.ofSeconds(2).toNanos());
+
+    assertThat(probes.timeSinceLastSuccess(Duration.ofSeconds(182).toNanos()))
+        .isEqualTo(Duration.ofMinutes(3));
+  }
+}

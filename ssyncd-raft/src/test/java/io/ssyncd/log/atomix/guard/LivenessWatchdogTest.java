@@ -1,0 +1,54 @@
+package io.ssyncd.log.atomix.guard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.ssyncd.log.atomix.StandaloneRaftServer;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+import io.ssyncd.log.atomix.base.ServerThread;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LivenessWatchdogTest {
+  private static final Duration NEVER = Duration.ofMinutes(10);
+
+  /** Atomix would not speak to it before 60 s after its first failure. */
+  private static final int FAILURES = 30;
+
+  @TempDir Path directory;
+
+  /** After an absence Atomix' leader says nothing to a member for up to a minute. */
+  @Test
+  void resetsBackoffWhenMemberIsReachableAgain() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
+      ServerThread thread = new ServerThread(c.context);
+      Duration patience = Duration.ofSeconds(10);
+      thread.runAndWait(
+          () -> {
+            c.context.setTerm(1);
+            c.context.transition(RaftServer.Role.LEADER);
+          },
+          patience);
+      RaftMemberContext back = c.context.getCluster().getMemberState(MemberId.from("A"));
+      RaftMemberContext away = c.context.getCluster().getMemberState(MemberId.from("B"));
+      LivenessWatchdog liveness =
+          new LivenessWatchdog(
+              c.context, new LastContactTracker(), name -> name.equals("A"), () -> true);
+      thread.runAndWait(
+          () -> {
+            for (int i = 0; i < FAILURES; i++) {
+              back.incrementFailureCount();
+              away.incrementFailureCount();
+            }
+            liveness.tick();
+          },
+          patience);
+      assertThat(back.getFailureCount()).isZero();
+      assertThat(away.getFailureCount()).isEqualTo(FAILURES);
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package io.ssyncd.log.atomix.guard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.ssyncd.log.atomix.StandaloneRaftServer;
+import io.ssyncd.log.atomix.base.RequestTimeout;
+import io.ssyncd.log.atomix.base.ServerThread;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class TransferCatchUpTest {
+  private static final MemberId A = MemberId.from("A");
+
+  @TempDir Path directory;
+
+  private static void onThread(StandaloneRaftServer server, Runnable task) throws Exception {
+    new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
+  }
+
+  /** Nobody answers it, and nobody is elected instead. */
+  private static void lead(StandaloneRaftServer server) throws Exception {
+    onThread(
+        server,
+        () -> {
+          server.context.setTerm(1);
+          server.context.transition(RaftServer.Role.LEADER);
+        });
+  }
+
+  private static boolean answer(CompletableFuture<Boolean> may) throws Exception {
+    return may.get(10, TimeUnit.SECONDS);
+  }
+
+  /** It waited for 3 s, and stepped down for a member that had waited for one. */
+  @Test
+  void catchUpTimeoutIsShorterThanTransferRequestTimeout() {
+    for (int millis : new int[] {1, 500, 1_500, 20_000}) {
+      Duration election = Duration.ofMillis(millis);
+      assertThat(TransferCatchUp.catchUpTimeout(election))
+          .isLessThan(RequestTimeout.forElectionTimeout(election));
+    }
+  }
+
+  @Test
+  void nonLeaderAllowsTransferImmediately() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
+      assertThat(answer(new TransferCatchUp(c.context).awaitCatchUp(A))).isTrue();
+    }
+  }
+
+  @Test
+  void allowsTransferOnceTargetHasCaughtUp() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
+      TransferCatchUp handover = new TransferCatchUp(c.context);
+      lead(c);
+      CompletableFuture<Boolean> may = handover.awaitCatchUp(A);
+      onThread(c, () -> assertThat(may).as("A holds nothing").isNotDone());
+      onThread(
+          c,
+          () ->
+              c.context
+                  .getCluster()
+                  .getMemberState(A)
+                  .setMatchIndex(c.context.getLogWriter().getLastIndex()));
+      assertThat(answer(may)).isTrue();
+    }
+  }
+
+  @Test
+  void rejectsTransferToTargetThatStaysBehind() throws Exception {
+    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
+      lead(c);
+      c.context.setElectionTimeout(Duration.ofMillis(20));
+      assertThat(answer(new TransferCatchUp(c.context).awaitCatchUp(A))).isFalse();
+    }
+  }
+}

@@ -1,0 +1,84 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Programs that hear of each step of a promotion, and of a majority that is lost. */
+@ExtendWith(ShowsLogsOnFailure.class)
+class HookTest {
+  private static final List<String> PROMOTION =
+      List.of("elected", "caught-up", "writing", "verified", "ingesting");
+
+  @TempDir Path dir;
+
+  private Path script(String name, String line) throws IOException {
+    Path file = Files.writeString(dir.resolve(name), "#!/bin/sh\n" + line + "\n");
+    return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
+  }
+
+  /** Events that the hook of a member heard of, in order. */
+  private List<String> hookEvents(DaemonMember member) {
+    try {
+      Path file = dir.resolve(member.name() + ".heard");
+      return Files.exists(file) ? Files.readAllLines(file) : List.of();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Tag("long")
+  @Test
+  void hooksRunForEachPromotionStepAndForQuorumLoss() throws Exception {
+    Path any = script("any", "echo \"$SSYNCD_EVENT\" >> " + dir + "/$SSYNCD_NODE.heard");
+    Path bad = script("bad", "echo no announcement; exit 3");
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .farm("f1", Farms.ONE_SERVICE)
+            .addConfigLine("hooks.any = \"" + any + "\"")
+            .addConfigLine("hooks.ingesting = [\"" + bad + "\", up]");
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      cluster.awaitThat("it failed", () -> leader.hasWarning("hook-failed"));
+      cluster.awaitThat(
+          "the promotion is heard of", () -> hookEvents(leader).containsAll(PROMOTION));
+      assertThat(hookEvents(leader)).startsWith("follower").containsSubsequence(PROMOTION);
+      assertThat(leader.runCtl("status").out().replaceAll("\\s+", " "))
+          .contains("hooks.ingesting")
+          .contains("code 3");
+      assertThat(leader.output()).contains("no announcement");
+      for (DaemonMember follower : cluster.followers()) {
+        assertThat(hookEvents(follower)).startsWith("follower").doesNotContain("ingesting");
+      }
+
+      leader.kill();
+      DaemonMember heir = cluster.awaitLeader();
+      cluster.awaitThat("its promotion is heard of", () -> hookEvents(heir).containsAll(PROMOTION));
+      assertThat(hookEvents(heir)).containsSubsequence(PROMOTION);
+
+      DaemonMember other = cluster.followers().get(0);
+      other.kill();
+      cluster.awaitThat("the loss is heard of", () -> hookEvents(heir).contains("quorum-lost"));
+      leader.start();
+      cluster.awaitThat(
+          "its end is heard of",
+          () ->
+              hookEvents(heir).lastIndexOf("quorum-back")
+                  > hookEvents(heir).lastIndexOf("quorum-lost"));
+    }
+  }
+}

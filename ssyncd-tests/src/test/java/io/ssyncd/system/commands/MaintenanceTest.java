@@ -1,0 +1,71 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A balancer is worked on while its daemon goes on replicating. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class MaintenanceTest {
+  @TempDir Path dir;
+
+  @Test
+  void leaderInMaintenanceModeStaysFollowerUntilMaintenanceEnds() {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("shop", Farms.ONE_SERVICE).build()) {
+      DaemonMember out = cluster.startPounds().start().awaitLeader();
+      out.pound("shop").generateTraffic("client-", 20);
+      cluster.awaitSessions("shop", 20);
+
+      ExternalCommand.Result taken = out.runCtl("maintenance", "on").assertSuccess();
+      DaemonMember next = cluster.awaitLeader();
+      assertThat(next).isNotSameAs(out);
+      assertThat(taken.out()).startsWith(next.name() + " is serving.");
+      cluster.awaitThat("keepalived is told", () -> read(out.trackFile()).equals("-254"));
+      for (DaemonMember each : cluster.members()) {
+        cluster.awaitThat(each.name() + " says so", () -> each.hasWarning("out-of-service"));
+      }
+      assertThat(out.runCtl("switch", "master").exit()).isEqualTo(75);
+      assertThat(out.runCtl("switch", "master", "--force").exit()).isEqualTo(75);
+
+      out.stop();
+      out.start();
+      cluster.awaitThat("it is so after a restart", () -> out.hasWarning("out-of-service"));
+      next.kill();
+      DaemonMember third = cluster.awaitLeader();
+      assertThat(third).as("the only one that may lead").isNotSameAs(out);
+      third.pound("shop").generateTraffic("later-", 10);
+      cluster.awaitThat(
+          "it replicates",
+          () -> out.status().orElseThrow().at("/sessions/http/shop").asInt() == 30);
+      assertThat(third.runCtl("maintenance", "on", "--timeout", "1s").exit())
+          .as("nobody else may lead")
+          .isEqualTo(75);
+
+      out.runCtl("maintenance", "off").assertSuccess();
+      third.runCtl("switch", "backup").assertSuccess();
+      assertThat(cluster.awaitLeader()).isSameAs(out);
+    }
+  }
+
+  private static String read(Path file) {
+    try {
+      return Files.readString(file).strip();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

@@ -1,0 +1,96 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.daemon.DivergingStateDaemon;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code ssyncdctl diff}, with a member whose table differs. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class MemberDiffTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @TempDir Path dir;
+
+  /** Ours in the place of the daemon's own, whose name becomes an argument. */
+  private static String divergingDaemonJavaOptions() throws Exception {
+    Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
+    Path tests =
+        Path.of(
+            DivergingStateDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+    return "-cp " + lib + "/*:" + tests + " " + DivergingStateDaemon.class.getName();
+  }
+
+  private static int sessions(DaemonMember member) {
+    return member.status().orElseThrow().at("/sessions/http/f1").asInt();
+  }
+
+  @Test
+  void diffListsDivergentRecordsWhenRunOnAnyMember() throws Exception {
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .farm("f1", Farms.LASTING)
+            .addConfigLine("cluster.digest-interval = 1 s")
+            .environment("SSYNCD_JAVA_OPTS", divergingDaemonJavaOptions());
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember good = cluster.followers().get(0);
+      DaemonMember bad = cluster.followers().get(1);
+      leader.pound("f1").generateTraffic("client-", 500);
+      cluster.awaitSessions("f1", 500);
+      assertThat(good.runCtl("diff", leader.name(), bad.name()).exit()).isZero();
+
+      Path garble = Files.createFile(bad.dataDirectory().resolveSibling("garble"));
+      leader.pound("f1").generateTraffic("differs-", 2);
+      cluster.awaitThat(
+          "all have two more, though not the same",
+          () -> cluster.members().stream().allMatch(member -> sessions(member) == 502));
+      Files.delete(garble);
+
+      for (DaemonMember asked : cluster.members()) {
+        ExternalCommand.Result text = asked.runCtl("diff", leader.name(), bad.name());
+        assertThat(text.exit()).as("%s", text).isEqualTo(65);
+        assertThat(text.out()).contains("http f1", "differs-", "last access", "502");
+        assertThat(text.out()).doesNotContain("client-");
+      }
+      ExternalCommand.Result json =
+          good.runCtl("-o", "json", "diff", "--limit", "1", leader.name(), bad.name());
+      JsonNode diff = JSON.readTree(json.out());
+      assertThat(diff.path("result").asText()).isEqualTo("differs");
+      assertThat(diff.path("records")).hasSize(1);
+      assertThat(diff.path("more").asBoolean()).isTrue();
+      JsonNode record = diff.path("records").path(0);
+      assertThat(record.at("/second/lastAccessMs").asLong())
+          .isEqualTo(record.at("/first/lastAccessMs").asLong() + 1000);
+
+      assertThat(bad.runCtl("diff", leader.name(), good.name()).exit()).isZero();
+      ExternalCommand.Result digest = good.runCtl("digest");
+      assertThat(digest.exit()).isEqualTo(65);
+      assertThat(digest.out().lines())
+          .anyMatch(line -> line.startsWith("http") && line.contains("differs"));
+      cluster.awaitThat("status says so", () -> leader.hasWarning("digest-differs"));
+      assertThat(leader.runCtl("status").out()).contains("NOT IN SYNC");
+
+      assertThat(good.runCtl("diff", leader.name(), "nobody").exit()).isEqualTo(64);
+      bad.kill();
+      ExternalCommand.Result away = good.runCtl("diff", leader.name(), bad.name());
+      assertThat(away.exit()).as("%s", away).isEqualTo(75);
+      assertThat(away.err()).contains(bad.name());
+    }
+  }
+}

@@ -1,0 +1,97 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.Runbook;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * docs/operations/maintenance.md, word for word and from its beginning to its end: each command is
+ * run on its host, and no session is lost on the way.
+ */
+@Tag("long")
+@Timeout(600)
+@ExtendWith(ShowsLogsOnFailure.class)
+class OperationsTest {
+  private static final Logger log = LoggerFactory.getLogger(OperationsTest.class);
+  private static final int SESSIONS = 300;
+  private static final String FORGOTTEN = "192.0.2.7";
+
+  @TempDir Path dir;
+
+  @Test
+  void maintenanceAndMembershipRunbooksSucceedWithoutLosingSessions() {
+    ClusterSpec spec =
+        ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("shop", Farms.ONE_SERVICE);
+    for (String name : List.of("lb1", "lb2", "lb3")) {
+      spec.configuredMembersOf(name, "lb1", "lb2", "lb3");
+    }
+    Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
+    try (DaemonCluster cluster = spec.configuredMembersOf("lb4", "lb4", "lb2").build()) {
+      DaemonMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
+      leader.pound("shop").generateTraffic("client-", SESSIONS - 1);
+      leader.pound("shop").command("request 0/0 " + FORGOTTEN);
+      cluster.awaitSessions("shop", SESSIONS);
+
+      int held = SESSIONS;
+      for (String step : runbook.steps()) {
+        for (Runbook.Line line : runbook.commands(step)) {
+          run(cluster, line);
+        }
+        held -= step.equals("Forget a client") ? 1 : 0;
+        cluster.awaitSessions("shop", held);
+      }
+      assertThat(cluster.running()).extracting(DaemonMember::name).contains("lb1", "lb2", "lb4");
+    }
+  }
+
+  private void run(DaemonCluster cluster, Runbook.Line line) {
+    List<String> words = new ArrayList<>(List.of(line.command().split(" ")));
+    String program = words.remove(0);
+    if (line.host().equals("ca")) {
+      words.add(0, Distribution.currentBuild().ssyncd().toString());
+      ExternalCommand.run(dir, words).assertSuccess();
+    } else if (program.equals("systemctl")) {
+      assertThat(words).containsExactly("start", "ssyncd");
+      // The tool has seen the old one end; its parent, this process, buries it a moment later.
+      cluster.awaitThat("the old one is gone", () -> !cluster.member(line.host()).isAlive());
+      cluster.start(line.host());
+    } else {
+      assertThat(program).isEqualTo("ssyncdctl");
+      words.replaceAll(word -> word.equals("10.0.0.4:7777") ? addressOf(cluster, "lb4") : word);
+      DaemonMember member = cluster.member(line.host());
+      cluster.awaitThat(
+          line + " succeeds",
+          () -> {
+            ExternalCommand.Result result = member.runCtl(words.toArray(String[]::new));
+            log.info("{}: {}", line, result);
+            return isAcceptableExit(result, words.get(0));
+          });
+    }
+  }
+
+  private static String addressOf(DaemonCluster cluster, String member) {
+    return cluster.member(member).address();
+  }
+
+  /** What status says is for people to read: here it need not be that all is well. */
+  private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
+    return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
+  }
+}

@@ -1,0 +1,168 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.FarmStatusJson;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What operators and their scripts do with {@code ssyncdctl}. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class OperatorTest {
+  @TempDir static Path dir;
+  private static DaemonCluster cluster;
+
+  @BeforeAll
+  static void start() {
+    cluster =
+        ClusterSpec.in(dir)
+            .disableStandbySync()
+            .farm("f1", Farms.THREE_SERVICES)
+            .farm("f2", Farms.ONE_SERVICE)
+            .build();
+    cluster.startPounds().start().awaitLeader();
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void showModePrintsMasterOnLeaderAndBackupOnFollowers() {
+    DaemonMember leader = cluster.awaitLeader();
+
+    assertThat(leader.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+    for (DaemonMember follower : cluster.followers()) {
+      assertThat(follower.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+    }
+  }
+
+  @Test
+  void switchTransfersLeadershipAndKeepsAllDaemonsRunning() {
+    DaemonMember old = cluster.awaitLeader();
+    DaemonMember next = cluster.followers().get(0);
+
+    next.runCtl("switch", "master").assertSuccess();
+    assertThat(cluster.awaitLeader()).isSameAs(next);
+    next.runCtl("switch", "backup", "address", "10.0.0.1", "port", "7777").assertSuccess();
+    DaemonMember third = cluster.awaitLeader();
+
+    assertThat(third).isNotSameAs(next);
+    assertThat(cluster.running()).hasSize(3).contains(old);
+    third.runCtl("switch", "master").assertSuccess();
+    assertThat(cluster.awaitLeader()).as("it led already").isSameAs(third);
+  }
+
+  @Test
+  void quitStopsDaemonWithExitCodeZeroAndStatusReportsNotRunning() {
+    DaemonMember follower = cluster.followers().get(1);
+
+    follower.runCtl("quit").assertSuccess();
+
+    assertThat(follower.daemon().awaitExit()).isZero();
+    ExternalCommand.Result text = follower.runCtl("status");
+    ExternalCommand.Result json = follower.runCtl("-o", "json", "status");
+    assertThat(text.exit()).isEqualTo(3);
+    assertThat(text.err()).contains("not running");
+    assertThat(json.exit()).isEqualTo(3);
+    assertThat(json.out()).isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
+    assertThat(follower.runCtl("show", "mode").exit()).isEqualTo(69);
+    follower.start();
+    cluster.awaitConvergence();
+  }
+
+  @Test
+  void leaderTransfersLeadershipBeforeQuitting() {
+    DaemonMember leader = cluster.awaitLeader();
+
+    leader.runCtl("quit").assertSuccess();
+
+    assertThat(leader.daemon().awaitExit()).isZero();
+    assertThat(cluster.awaitLeader()).isNotSameAs(leader);
+    leader.start();
+    cluster.awaitConvergence();
+  }
+
+  @Test
+  void stopAndStartOfAFarmAreReplicatedAndKeepItsSessions() {
+    DaemonMember leader = cluster.awaitLeader();
+    leader.pound("f2").generateTraffic("kept-", 50);
+    int held = leader.pound("f2").sessions().size();
+    cluster.awaitThat("f2 is held", () -> sessions(leader, "f2") >= 50);
+
+    assertThat(cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess().out())
+        .isEqualTo("http farm removed\n");
+    cluster.awaitThat("f2 is not ingested", () -> !ingests(leader, "f2"));
+    leader.pound("f2").generateTraffic("unseen-", 50);
+    leader.runCtl("switch", "backup").assertSuccess();
+    DaemonMember next = cluster.awaitLeader();
+    cluster.awaitConvergence();
+
+    assertThat(ingests(next, "f2")).as("the next leader leaves f2 alone too").isFalse();
+    assertThat(sessions(next, "f2")).isEqualTo(held);
+    assertThat(next.runCtl("start", "http", "f2").assertSuccess().out())
+        .contains("http farm added");
+    cluster.awaitThat("f2 is ingested again", () -> ingests(next, "f2"));
+  }
+
+  @Test
+  void clearDeletesSessionsOfOneFarmAndPrintsItsName() {
+    DaemonMember leader = cluster.awaitLeader();
+    leader.pound("f1").generateTraffic("other-", 10);
+    leader.pound("f2").generateTraffic("cleared-", 10);
+    cluster.awaitThat("both are held", () -> sessions(leader, "f2") >= 10);
+    cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess();
+
+    ExternalCommand.Result answer =
+        cluster.followers().get(0).runCtl("clear", "http", "f2").assertSuccess();
+
+    assertThat(answer.out()).isEmpty();
+    assertThat(answer.err()).contains("HTTP", "farm f2");
+    cluster.awaitThat(
+        "f2 is empty everywhere",
+        () -> cluster.members().stream().allMatch(member -> sessions(member, "f2") == 0));
+    assertThat(sessions(leader, "f1")).isPositive();
+    cluster.followers().get(0).runCtl("start", "http", "f2").assertSuccess();
+  }
+
+  @Test
+  void stopAndClearRejectUnknownFarmName() {
+    DaemonMember follower = cluster.followers().get(0);
+
+    for (String verb : new String[] {"stop", "clear"}) {
+      ExternalCommand.Result answer = follower.runCtl(verb, "http", "f11");
+
+      assertThat(answer.exit()).as(verb).isEqualTo(65);
+      assertThat(answer.out()).as(verb).isEmpty();
+      assertThat(answer.err()).as(verb).contains("f11", "f1, f2");
+    }
+    assertThat(follower.runCtl("clear", "recent", "table", "T11").exit()).isEqualTo(65);
+  }
+
+  @Test
+  void unknownOrIncompleteCommandExitsWithUsageError() {
+    assertThat(cluster.members().get(0).runCtl("dance").exit()).isEqualTo(64);
+    assertThat(cluster.members().get(0).runCtl("start", "http").exit()).isEqualTo(64);
+  }
+
+  private static int sessions(DaemonMember member, String farm) {
+    return member.status().map(s -> s.path("sessions").path("http").path(farm).asInt()).orElse(-1);
+  }
+
+  private static boolean ingests(DaemonMember member, String farm) {
+    return FarmStatusJson.of(member, farm).path("ingesting").asBoolean();
+  }
+}

@@ -1,0 +1,139 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.JsonSchema;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What was purged is in no file of any member: their bytes are looked through. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class PurgeTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final String KEY = "alice-0";
+  private static final String SMALL_FILES =
+      "-XX:TieredStopAtLevel=1 -Dssyncd.log.segment-bytes=1048576";
+
+  @TempDir Path dir;
+  private DaemonCluster cluster;
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void purgeRemovesTheKeyFromEveryFileOfEveryMember() throws IOException {
+    cluster =
+        ClusterSpec.in(dir)
+            .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
+            .farm("f1", Farms.LASTING)
+            .build();
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("bob-", 50);
+    leader.pound("f1").generateTraffic("alice-", 1);
+    cluster.awaitSessions("f1", 51);
+    DaemonMember away = cluster.followers().get(0);
+    DaemonMember stays = cluster.followers().get(1);
+    cluster.awaitThat("its Pound has the session", () -> away.pound("f1").sessions().size() == 51);
+    away.stop();
+    for (DaemonMember member : cluster.members()) {
+      assertThat(filesWith(KEY, member)).as(member.name() + " before").isNotEmpty();
+    }
+
+    ExternalCommand.Result dry = leader.runCtl("purge", "--key", KEY, "--dry-run").assertSuccess();
+    assertThat(dry.out()).isEqualTo("would purge 1 record: http f1 1\n");
+    ExternalCommand.Result first = stays.runCtl("-o", "json", "purge", "--key", KEY);
+    assertThat(first.exit()).as(first.out() + first.err()).isEqualTo(75);
+    JsonNode report = JSON.readTree(first.out());
+    JsonSchema.of("purge").check(report);
+    assertThat(report.path("result").asText()).isEqualTo("incomplete");
+    assertThat(report.at("/scopes/0/records").asInt()).isEqualTo(1);
+    assertThat(report.at("/members/away")).hasSize(1);
+    assertThat(report.at("/members/away/0").asText()).isEqualTo(away.name());
+    assertThat(report.at("/members/done")).hasSize(2);
+    assertThat(filesWith(KEY, leader)).isEmpty();
+    assertThat(filesWith(KEY, stays)).isEmpty();
+    assertThat(filesWith(KEY, away)).isNotEmpty();
+
+    away.start();
+    cluster.awaitSessions("f1", 50);
+    cluster.awaitThat("its files hold it no more", () -> filesWith(KEY, away).isEmpty());
+    cluster.awaitThat(
+        "all members have told so", () -> leader.runCtl("purge", "--key", KEY).exit() == 0);
+    assertThat(leader.runCtl("show", "http").assertSuccess().out())
+        .contains("bob-0")
+        .doesNotContain(KEY);
+    // The Pounds keep the session, and the restarted daemons know only the purge's snapshot.
+    restartDaemons();
+    int sessions = 50;
+    for (DaemonMember next : List.of(away, leader)) {
+      transferLeadershipTo(next);
+      next.pound("f1").generateTraffic(next.name() + "-", 1);
+      cluster.awaitSessions("f1", ++sessions);
+      assertThat(next.runCtl("show", "http").assertSuccess().out())
+          .contains("bob-0")
+          .doesNotContain(KEY);
+    }
+    leader.pound("f1").generateTraffic("alice-", 1);
+    cluster.awaitSessions("f1", ++sessions);
+
+    leader.runCtl("clear", "http", "--yes").assertSuccess();
+    // A purge that finds nothing still replaces the log that held the clear with a snapshot.
+    leader.runCtl("purge", "--key", "nobody").assertSuccess();
+    restartDaemons();
+    cluster.awaitLeader().pound("f1").generateTraffic("carol-", 1);
+    cluster.awaitThat(
+        "carol is replicated", () -> leader.runCtl("show", "http").out().contains("carol-0"));
+    cluster.awaitSessions("f1", 1);
+    for (DaemonMember member : cluster.members()) {
+      assertThat(member.output()).as("the log of " + member.name()).doesNotContain(KEY);
+    }
+  }
+
+  private void restartDaemons() {
+    cluster.members().forEach(DaemonMember::stop);
+    cluster.start().awaitLeader();
+  }
+
+  private void transferLeadershipTo(DaemonMember next) {
+    cluster.awaitThat("it takes over", () -> next.runCtl("switch", "master").exit() == 0);
+    cluster.awaitThat(next.name() + " collects", () -> cluster.awaitLeader() == next);
+  }
+
+  private static List<Path> filesWith(String text, DaemonMember member) {
+    try (Stream<Path> files = Files.walk(member.dataDirectory())) {
+      return files.filter(Files::isRegularFile).filter(file -> fileContains(file, text)).toList();
+    } catch (UncheckedIOException | IOException e) {
+      // Files come and go; one that was not looked through may hold it.
+      return List.of(member.dataDirectory());
+    }
+  }
+
+  private static boolean fileContains(Path file, String text) {
+    try {
+      return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).contains(text);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.JsonSchema;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A changed configuration file is taken by daemons that run, and costs no session. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class ReloadTest {
+  private static final String FARM_2 = "      \"f2\" {";
+
+  @TempDir Path dir;
+
+  @Test
+  void reloadAppliesReloadableSettingsAndListsThoseNeedingRestart() throws Exception {
+    ClusterSpec spec =
+        ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).farm("f2", Farms.ONE_SERVICE);
+    try (DaemonCluster cluster = spec.build()) {
+      for (DaemonMember each : cluster.members()) {
+        each.reconfigure(FARM_2, "#" + FARM_2); // for now
+      }
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", 50);
+      leader.pound("f2").generateTraffic("early-", 20);
+      cluster.awaitSessions("f1", 50);
+      assertThat(leader.runCtl("reload").assertSuccess().out())
+          .startsWith("No settings have changed.\n");
+
+      Path hook = hook();
+      for (DaemonMember each : cluster.members()) {
+        each.reconfigure("#" + FARM_2, FARM_2);
+        each.reconfigure(
+            "recent { enabled = false }",
+            "recent { enabled = false }\nhooks { any = \""
+                + hook
+                + "\" }\nhttp.thinning.fraction = 10\npromotion.deadline = 7 s");
+        ExternalCommand.Result answer = each.runCtl("-o", "json", "reload").assertSuccess();
+        JsonSchema.of("reload").check(new ObjectMapper().readTree(answer.out()));
+        assertThat(answer.out()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
+        assertThat(each.runCtl("reload").assertSuccess().out())
+            .startsWith("needs a restart: promotion.deadline\n");
+      }
+      cluster.awaitSessions("f2", 20);
+      cluster.awaitSessions("f1", 50);
+
+      leader.runCtl("switch", "backup").assertSuccess();
+      DaemonMember next = cluster.awaitLeader();
+      cluster.awaitThat("the hook is run", () -> Files.exists(dir.resolve(next.name() + ".heard")));
+      cluster.awaitSessions("f1", 50);
+
+      next.reconfigure("promotion.deadline = 7 s", "promotion.deadline = soon");
+      ExternalCommand.Result refused = next.runCtl("reload");
+      assertThat(refused.exit()).isEqualTo(78);
+      assertThat(refused.err()).contains("ssyncd.conf:", "promotion.deadline");
+    }
+  }
+
+  private Path hook() throws IOException {
+    Path file =
+        Files.writeString(dir.resolve("hook"), "#!/bin/sh\n: > " + dir + "/$SSYNCD_NODE.heard\n");
+    return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
+  }
+}

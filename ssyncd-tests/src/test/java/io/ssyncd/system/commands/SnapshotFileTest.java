@@ -1,0 +1,118 @@
+package io.ssyncd.system.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code ssyncdctl snapshot}: saved, refused where it must be, restored on all members. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class SnapshotFileTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final int SESSIONS = 500;
+
+  @TempDir static Path dir;
+  private static DaemonCluster cluster;
+
+  @BeforeAll
+  static void start() {
+    cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build();
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("client-", SESSIONS);
+    cluster.awaitSessions("f1", SESSIONS);
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  private static Path save(DaemonMember by, String name) {
+    Path file = dir.resolve(name);
+    by.runCtl("snapshot", "save", file.toString()).assertSuccess();
+    return file;
+  }
+
+  @Test
+  void savedSnapshotIsCompletePrivateAndOverwrittenOnlyWithForce() throws IOException {
+    DaemonMember follower = cluster.followers().get(0);
+    Path file = save(follower, "first.saved");
+
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+        .isEqualTo("rw-------");
+    try (Stream<Path> files = Files.list(dir)) {
+      assertThat(files.map(Path::toString)).noneMatch(name -> name.endsWith(".part"));
+    }
+    ExternalCommand.Result again = follower.runCtl("snapshot", "save", file.toString());
+    assertThat(again.exit()).isEqualTo(73);
+    assertThat(again.err()).contains("--force");
+    JsonNode saved =
+        JSON.readTree(
+            follower
+                .runCtl("-o", "json", "snapshot", "save", "--force", file.toString())
+                .assertSuccess()
+                .out());
+    assertThat(saved.path("http").asInt()).isEqualTo(SESSIONS);
+    assertThat(follower.runCtl("snapshot", "save", "/nowhere/at/all").exit()).isEqualTo(73);
+  }
+
+  @Test
+  void restoreRejectsCorruptFileWithByteOffsetAndKeepsState() throws IOException {
+    DaemonMember follower = cluster.followers().get(0);
+    byte[] bytes = Files.readAllBytes(save(follower, "second.saved"));
+    bytes[bytes.length / 2] ^= 1;
+    Path damaged = Files.write(dir.resolve("damaged.saved"), bytes);
+
+    ExternalCommand.Result refused = follower.runCtl("snapshot", "restore", damaged.toString());
+
+    assertThat(refused.exit()).isEqualTo(65);
+    assertThat(refused.err()).contains("before byte ");
+    assertThat(follower.runCtl("snapshot", "restore", dir.resolve("absent").toString()).exit())
+        .isEqualTo(66);
+    cluster.awaitSessions("f1", SESSIONS);
+  }
+
+  @Test
+  void restoreReturnsClearedSessionsToAllMembersAndTheLeadersPound() {
+    DaemonMember leader = cluster.awaitLeader();
+    DaemonMember follower = cluster.followers().get(1);
+    Path file = save(leader, "third.saved");
+    List<String> before = leader.pound("f1").sessions();
+    follower.runCtl("clear", "http").assertSuccess();
+    cluster.awaitThat(
+        "cleared everywhere",
+        () ->
+            cluster.statuses().stream()
+                .allMatch(s -> s.path("sessions").path("http").path("f1").asInt() == 0));
+
+    ExternalCommand.Result restored =
+        follower.runCtl("snapshot", "restore", file.toString()).assertSuccess();
+
+    assertThat(restored.err()).contains("restored " + SESSIONS + " HTTP sessions");
+    cluster.awaitLeader();
+    cluster.awaitSessions("f1", SESSIONS);
+    assertThat(leader.pound("f1").sessions()).containsAll(before);
+    assertThat(follower.runCtl("digest").exit()).isZero();
+    assertThat(follower.runCtl("snapshot", "abandon").assertSuccess().err())
+        .contains("no unfinished restore");
+  }
+}

@@ -1,0 +1,8 @@
+/**
+ * System tests of the operator's interfaces: commands, JSON, hooks, metrics and the status page.
+ * Start with {@link ToolTest}.
+ */
+@NullMarked
+package io.ssyncd.system.commands;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,269 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.Session;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.BackendServers;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.PoundProcess;
+import io.ssyncd.testkit.PoundTraffic;
+import io.ssyncd.testkit.RealPound;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Whatever is changed in pound.cfg before a failover, clients keep the backends that are still
+ * there. All changes at once: each has a listener of its own in one farm. {@code
+ * scripts/pound-drill} does the same with a farm for each and real clients.
+ */
+@Tag("long")
+class ChangedFarmTest {
+  private static final String FARM = "shop";
+  private static final int CLIENTS = 6;
+  private static final int FIRST_PORT = 9001;
+
+  @Nested
+  class StandIn extends Contract {
+    @Override
+    PoundProcess start(Path directory, Farm farm) throws IOException {
+      return PoundProcess.startSimulator(directory, farm);
+    }
+  }
+
+  @Nested
+  @EnabledIf("available")
+  class Real extends Contract {
+    static boolean available() {
+      return RealPound.unavailableReason().isEmpty();
+    }
+
+    @Override
+    PoundProcess start(Path directory, Farm farm) throws IOException {
+      return PoundProcess.startReal(directory, farm);
+    }
+  }
+
+  /** A client of a service, by the listener's port, the service's path and its key. */
+  private record Client(int port, String path, String key) {}
+
+  @ExtendWith(ShowsLogsOnFailure.class)
+  abstract static class Contract {
+    @TempDir Path dir;
+
+    /** Of the members, by their addresses. */
+    private final Map<String, PoundProcess> pounds = new HashMap<>();
+
+    private String network = "";
+
+    abstract PoundProcess start(Path directory, Farm farm) throws IOException;
+
+    @Test
+    void clientsKeepTheirBackendsAfterPoundConfigChanges() throws Exception {
+      List<Host> hosts = Host.onLoopback(2);
+      network = hosts.get(0).address().replaceAll("[0-9]+$", "");
+      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2").onHosts(hosts);
+      try (BackendServers servers = new BackendServers();
+          DaemonCluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
+        for (Farm.Backend backend : backends(hosts.get(0))) {
+          servers.start(backend);
+        }
+        for (DaemonMember member : cluster.members()) {
+          Path directory = member.poundSocket(FARM).getParent();
+          pounds.put(member.name(), start(directory, farm(member.host(), FarmChange::before)));
+        }
+        DaemonMember first = cluster.start().awaitLeader();
+        DaemonMember second = cluster.followers().get(0);
+        Map<Client, String> had = sendClientRequests(pound(first));
+        cluster.awaitSessions(FARM, had.size());
+
+        pound(second).configure(farm(second.host(), FarmChange::before));
+        transferLeadershipTo(cluster, second);
+        assertThat(reassignedClients(had, second))
+            .as("pound.cfg was touched on the standby")
+            .isEmpty();
+
+        for (DaemonMember member : cluster.members()) {
+          pound(member).configure(farm(member.host(), FarmChange::after));
+        }
+        pound(first).restartWithCurrentConfig();
+        transferLeadershipTo(cluster, first);
+        assertThat(reassignedClients(had, first)).as("the standby has the changed file").isEmpty();
+
+        pound(first).configure(farm(first.host(), FarmChange::before));
+        pound(first).restartWithCurrentConfig();
+        cluster.awaitThat(
+            "the leader's Pound read another file: it is written, or another member leads",
+            () -> reassignedClients(had, cluster.awaitLeader()).isEmpty());
+      } finally {
+        pounds.values().forEach(PoundProcess::close);
+      }
+    }
+
+    /** A slip on one balancer: who renamed a service there does not take over, but the other. */
+    @Test
+    void failoverSkipsBalancerWithRenamedService() throws Exception {
+      List<Host> hosts = Host.onLoopback(3);
+      network = hosts.get(0).address().replaceAll("[0-9]+$", "");
+      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2", "lb3").onHosts(hosts);
+      try (BackendServers servers = new BackendServers();
+          DaemonCluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
+        for (Farm.Backend backend : backends(hosts.get(0))) {
+          servers.start(backend);
+        }
+        for (DaemonMember member : cluster.members()) {
+          Path directory = member.poundSocket(FARM).getParent();
+          pounds.put(member.name(), start(directory, farm(member.host(), FarmChange::before)));
+        }
+        DaemonMember leader = cluster.start().awaitLeader();
+        DaemonMember renamed = cluster.followers().get(0);
+        DaemonMember other = cluster.followers().get(1);
+        Map<Client, String> had = sendClientRequests(pound(leader));
+        cluster.awaitSessions(FARM, had.size());
+
+        pound(renamed).configure(withRenamedServices(farm(renamed.host(), FarmChange::before)));
+        pound(renamed).restartWithCurrentConfig();
+        cluster.awaitThat(
+            "the leader names who is not prepared",
+            () -> leader.runCtl("-o", "json", "status").out().contains("member-unprepared"));
+
+        leader.kill();
+        cluster.awaitThat("the other leads", () -> cluster.awaitLeader() == other);
+        cluster.awaitThat(
+            "all clients are where they were", () -> reassignedClients(had, other).isEmpty());
+      } finally {
+        pounds.values().forEach(PoundProcess::close);
+      }
+    }
+
+    private static Farm withRenamedServices(Farm farm) {
+      return new Farm(
+          farm.name(),
+          farm.listeners().stream()
+              .map(
+                  at ->
+                      new Farm.Listener(
+                          at.address(),
+                          at.port(),
+                          at.services().stream().map(Contract::renamed).toList()))
+              .toList(),
+          farm.globals());
+    }
+
+    private static Farm.Service renamed(Farm.Service service) {
+      return new Farm.Service(
+          service.name().isEmpty() ? "" : service.name() + "-new",
+          service.type(),
+          service.id(),
+          service.ttlSeconds(),
+          service.backends(),
+          service.emergency(),
+          service.path());
+    }
+
+    private List<FarmChange> changes(Host host) {
+      return FarmChange.all(host.address(), FIRST_PORT, network);
+    }
+
+    /** All listeners and global services of the changes. */
+    private Farm farm(Host host, Function<FarmChange, Farm> state) {
+      List<Farm> farms = changes(host).stream().map(state).toList();
+      return new Farm(
+          FARM,
+          farms.stream().flatMap(farm -> farm.listeners().stream()).toList(),
+          farms.stream().flatMap(farm -> farm.globals().stream()).toList());
+    }
+
+    private Set<Farm.Backend> backends(Host host) {
+      Set<Farm.Backend> all = new HashSet<>(FarmChange.backends(farm(host, FarmChange::before)));
+      all.addAll(FarmChange.backends(farm(host, FarmChange::after)));
+      return all;
+    }
+
+    private PoundProcess pound(DaemonMember member) {
+      return Objects.requireNonNull(pounds.get(member.name()));
+    }
+
+    private static void transferLeadershipTo(DaemonCluster cluster, DaemonMember member) {
+      cluster.awaitThat("it takes over", () -> member.runCtl("switch", "master").exit() == 0);
+      cluster.awaitThat(member.name() + " leads", () -> cluster.awaitLeader() == member);
+    }
+
+    /** Clients come to all services, the same also to the global ones; where they got. */
+    private Map<Client, String> sendClientRequests(PoundProcess pound) throws IOException {
+      Farm farm = pound.farm();
+      for (int i = 0; i < CLIENTS; i++) {
+        for (int l = 0; l < farm.listeners().size(); l++) {
+          List<Farm.Service> services = farm.listeners().get(l).services();
+          for (int s = 0; s < services.size(); s++) {
+            pound.request(l, s, key(services.get(s), i));
+          }
+        }
+        for (int g = 0; g < farm.globals().size(); g++) {
+          pound.request(-1, g, key(farm.globals().get(g), i));
+        }
+      }
+      return backendsByClient(pound);
+    }
+
+    private byte[] key(Farm.Service service, int client) {
+      return PoundProcess.key(
+          PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
+    }
+
+    /** The backend of each client that this Pound knows. */
+    private static Map<Client, String> backendsByClient(PoundProcess pound) {
+      Map<Client, String> all = new HashMap<>();
+      try {
+        for (Session session : pound.sessions()) {
+          Farm.Listener listener = pound.farm().listeners().get(session.listener());
+          Farm.Service service = listener.services().get(session.service());
+          String key = new String(session.key(), StandardCharsets.ISO_8859_1);
+          if (key.charAt(0) >= ' ') { // ssyncd's own begin with a control character
+            all.put(
+                new Client(listener.port(), service.path(), key),
+                FarmChange.backendName(service.backends().get(session.backend())));
+          }
+        }
+        return all;
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
+
+    /** Clients who would not get their backend here, though it is there. */
+    private List<String> reassignedClients(Map<Client, String> had, DaemonMember member) {
+      Map<Client, String> now = backendsByClient(pound(member));
+      List<String> moved = new ArrayList<>();
+      had.forEach(
+          (client, backend) -> {
+            FarmChange change = changes(member.host()).get(client.port() - FIRST_PORT);
+            if (change.keepsBackend(client.path(), backend) && !backend.equals(now.get(client))) {
+              moved.add(change.name() + ": " + client + " had " + backend + ", " + now.get(client));
+            }
+          });
+      return moved.stream().sorted().toList();
+    }
+  }
+}

@@ -1,0 +1,160 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.RecoveryAssertions;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SteadyClientTraffic;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Somebody sets the clock of a balancer an hour forward, and back, while clients come. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class ClockJumpTest {
+  private static final Duration HOUR = Duration.ofHours(1);
+
+  /** Sessions live for five minutes: an hour is more than their life. */
+  private static final String FIVE_MINUTES = "2x300";
+
+  private static final int EARLIER = 500;
+  private static final int CLIENTS_PER_SECOND = 100;
+  private static final int SOME = 50;
+
+  @TempDir Path dir;
+  private DaemonCluster cluster;
+  private SteadyClientTraffic clients;
+  private DaemonMember leader;
+  private DaemonMember follower;
+  private final Map<DaemonMember, Duration> offsets = new HashMap<>();
+  private final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+
+  @BeforeEach
+  void start() {
+    String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
+    assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that jump: " + problem);
+    cluster = ClusterSpec.in(dir).movableClocks().farm("f1", FIVE_MINUTES).build();
+
+    leader = cluster.startPounds().start().awaitLeader();
+    follower = cluster.followers().get(0);
+    acknowledged.watch(cluster);
+    leader.pound("f1").generateTraffic("earlier-", EARLIER);
+    cluster.awaitSessions("f1", EARLIER);
+    clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
+    clients.start();
+    awaitMore();
+  }
+
+  @AfterEach
+  void stop() {
+    acknowledged.close();
+    if (cluster != null) {
+      cluster.close();
+    }
+  }
+
+  private void awaitMore() {
+    long before = acknowledged.count(clients.keyPrefix(leader));
+    cluster.awaitThat(
+        "more clients of " + leader.name() + " acknowledged",
+        () -> acknowledged.count(clients.keyPrefix(leader)) >= before + SOME);
+  }
+
+  /** Its clock is off by so much from here on, and was right or off before. */
+  private void setClockOffset(DaemonMember member, Duration off) {
+    cluster.shiftClock(member, off.minus(offsets.getOrDefault(member, Duration.ZERO)));
+    offsets.put(member, off);
+  }
+
+  private static long term(DaemonMember member) {
+    return member.status().orElseThrow().path("term").asLong();
+  }
+
+  /** Waits until a member shows how far another's clock is off, and warns of it. */
+  private void awaitOffset(DaemonMember shownBy, DaemonMember of, Duration offset) {
+    cluster.awaitThat(
+        shownBy.name() + " sees the clock of " + of.name() + " " + offset + " ahead",
+        () ->
+            shownBy
+                .status()
+                .filter(s -> Math.abs(offsetMs(s, of) - offset.toMillis()) < 1000)
+                .filter(s -> offset.isZero() != shownBy.hasWarning("clock-offset"))
+                .isPresent());
+  }
+
+  private static double offsetMs(JsonNode status, DaemonMember of) {
+    for (JsonNode member : status.path("members")) {
+      if (member.path("name").asText().equals(of.name())) {
+        return member.path("clockOffsetMs").asDouble(Double.NaN);
+      }
+    }
+    return Double.NaN;
+  }
+
+  @Test
+  void leaderClockJumpLosesNoSessionsAndIsReported() {
+    long term = term(leader);
+    setClockOffset(leader, HOUR);
+    awaitMore();
+    awaitOffset(follower, leader, HOUR);
+    setClockOffset(leader, Duration.ZERO);
+    awaitMore();
+    assertThat(term(leader)).isEqualTo(term);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
+  }
+
+  @Test
+  void clockJumpOnAnyMemberCausesNoElectionOrSessionLoss() {
+    long term = term(leader);
+    for (DaemonMember member : List.of(leader, follower)) {
+      DaemonMember other = member == leader ? follower : leader;
+      for (Duration off : List.of(HOUR, HOUR.negated(), Duration.ZERO)) {
+        setClockOffset(member, off);
+        awaitMore();
+        awaitOffset(other, member, off);
+      }
+    }
+    assertThat(term(leader)).isEqualTo(term);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
+  }
+
+  @Test
+  void memberWithClockOneHourAheadKeepsItsPoundSessions() {
+    setClockOffset(leader, HOUR);
+    awaitMore();
+    for (DaemonMember member : List.of(leader, follower)) {
+      // Only one clock is wrong at a time.
+      setClockOffset(member == leader ? follower : leader, Duration.ZERO);
+      awaitOffset(leader, follower, member == leader ? HOUR.negated() : Duration.ZERO);
+      setClockOffset(member, HOUR);
+      // The real Pound sweeps within its Alive interval.
+      cluster.awaitThat(
+          "the sessions in the Pound of " + member.name() + " survive its sweep",
+          () -> {
+            member.pound("f1").command("expire");
+            return member.pound("f1").sessions().size() >= EARLIER + SOME;
+          });
+    }
+    setClockOffset(follower, Duration.ZERO);
+
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
+    leader.losePower();
+    DaemonMember heir = cluster.awaitLeader();
+    assertThat(heir.pound("f1").sessionCount()).isGreaterThanOrEqualTo(acknowledged.count());
+  }
+}

@@ -1,0 +1,190 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A leader that is stopped (SIGSTOP) in the middle of the write of its promotion, and goes on when
+ * another has long been elected.
+ */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class FencedWriteTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final int ENTRIES = 80;
+  private static final int SESSIONS = 10_000;
+  private static final int WRITTEN = 1_000;
+
+  /** Of the clients whose sessions are long: the socket is to hold few of those that are sent. */
+  private static final String CLIENT =
+      "client-of-a-cookie-that-is-as-long-as-those-of-real-servers-are-";
+
+  @TempDir Path dir;
+  private BalancerNetwork network;
+  private DaemonCluster cluster;
+
+  @AfterEach
+  void stop() throws Exception {
+    if (cluster != null) {
+      cluster.close();
+    }
+    if (network != null) {
+      network.close();
+    }
+  }
+
+  /**
+   * The kernel's tables are written by their names. Between two real ones lies a pipe, at which the
+   * write waits until somebody opens its other end: that is its middle.
+   */
+  @Test
+  void deposedLeaderStopsKernelWritesAndSuccessorHasAllEntries() throws Exception {
+    startWithKernelTables();
+    DaemonMember old = cluster.followers().get(0);
+    Path pipe = old.directory().resolve("tables").resolve("M");
+    ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
+
+    old.runCtl("switch", "master").assertSuccess();
+    cluster.awaitThat("the first table is written", () -> rows(old, "A") == ENTRIES);
+    assertThat(state(old)).isEqualTo("WRITING");
+    old.suspend();
+    DaemonMember heir = cluster.awaitLeader();
+    assertThat(heir).isNotSameAs(old);
+    assertThat(rows(heir, "A")).isEqualTo(ENTRIES);
+    assertThat(rows(heir, "Z")).isEqualTo(ENTRIES);
+
+    old.resume();
+    cluster.awaitThat("the old leader has heard of it", () -> isFollower(old));
+    // Gone before it ends: whoever looks at the tables after that would wait there again.
+    try (OutputStream end = Files.newOutputStream(pipe, StandardOpenOption.WRITE)) {
+      Files.delete(pipe);
+    }
+    cluster.awaitThat("its write has ended", () -> state(old).equals("FOLLOWER"));
+
+    assertThat(rows(old, "Z")).isZero();
+    assertThat(old.output()).containsPattern("recent \\*: .* lost leadership");
+    assertThat(sink(old).path("lastError").asText())
+        .matches(
+            "the write was interrupted (at table [MZ], after [12] of 3 tables|after 0 of 80 entries"
+                + " of table Z)");
+
+    JsonNode report =
+        JSON.readTree(old.runCtl("-o", "json", "write", "recent").assertSuccess().out());
+    assertThat(report.path("result").asText()).isEqualTo("ok");
+    assertThat(rows(old, "Z")).isEqualTo(ENTRIES);
+    cluster.awaitCount("recent", "Z", ENTRIES);
+  }
+
+  private void startWithKernelTables() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    network = BalancerNetwork.of(3);
+    for (NetworkNamespace balancer : network.namespaces()) {
+      balancer.createRecentTable("A", false);
+      balancer.createRecentTable("Z", false);
+    }
+    ClusterSpec spec =
+        ClusterSpec.in(dir).disableStandbySync().onHosts(network.hosts()).enableRecent();
+    for (String name : List.of("lb1", "lb2", "lb3")) {
+      Path tables = Files.createDirectories(dir.resolve(name).resolve("tables"));
+      for (String table : List.of("A", "Z")) {
+        // /proc/net is the namespace of whoever looks.
+        Files.createSymbolicLink(tables.resolve(table), Path.of("/proc/net/xt_recent", table));
+      }
+      spec.addMemberConfigLine(name, "recent.proc-dir = \"" + tables + "\"");
+    }
+    cluster = spec.build();
+    DaemonMember leader = cluster.start().awaitLeader();
+    for (String table : List.of("A", "Z")) {
+      for (int i = 1; i <= ENTRIES; i++) {
+        Files.writeString(
+            network.of(leader).recentTablesDirectory().resolve(table), "+203.0.113." + i + "\n");
+      }
+    }
+    cluster.awaitCount("recent", "A", ENTRIES);
+    cluster.awaitCount("recent", "Z", ENTRIES);
+  }
+
+  /** A Pound that stops to take sessions at a given one. */
+  @Test
+  void deposedLeaderStopsPoundWritesAndSuccessorHasAllSessions() throws Exception {
+    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.LASTING).build();
+    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
+    cluster.awaitSessions("f1", SESSIONS);
+    DaemonMember old = cluster.followers().get(0);
+    old.pound("f1").command("stall-after " + WRITTEN);
+
+    old.runCtl("switch", "master").assertSuccess();
+    cluster.awaitThat("Pound stands still in the middle", () -> written(old) >= WRITTEN);
+    assertThat(state(old)).isEqualTo("WRITING");
+    old.suspend();
+    DaemonMember heir = cluster.awaitLeader();
+    assertThat(heir).isNotSameAs(old);
+    final List<String> all = heir.pound("f1").sessions();
+    assertThat(all).hasSize(SESSIONS);
+
+    old.resume();
+    cluster.awaitThat("the old leader has heard of it", () -> isFollower(old));
+    cluster.awaitThat("its write has ended", () -> state(old).equals("FOLLOWER"));
+    assertThat(sink(old).path("lastError").asText()).contains(" of " + SESSIONS + " sessions were");
+    old.pound("f1").command("resume");
+
+    // What was sent before it was stopped still lies in the socket, and comes to its end.
+    JsonNode report =
+        JSON.readTree(old.runCtl("-o", "json", "write", "http").assertSuccess().out());
+    JsonNode scope = report.path("scopes").path(0);
+    assertThat(scope.path("applied").asInt()).as("left over by the old leader").isPositive();
+    assertThat(scope.path("applied").asInt() + scope.path("unchanged").asInt()).isEqualTo(SESSIONS);
+    assertThat(old.pound("f1").sessions()).isEqualTo(all);
+  }
+
+  private static long written(DaemonMember member) {
+    try {
+      return Long.parseLong(member.pound("f1").process().stat("writes"));
+    } catch (IOException e) {
+      throw new java.io.UncheckedIOException(e);
+    }
+  }
+
+  private long rows(DaemonMember member, String table) {
+    try {
+      return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table)).size();
+    } catch (IOException e) {
+      throw new java.io.UncheckedIOException(e);
+    }
+  }
+
+  private static String state(DaemonMember member) {
+    return member.status().map(status -> status.path("state").asText()).orElse("");
+  }
+
+  private static JsonNode sink(DaemonMember member) {
+    return member.status().orElseThrow().path("sinks").path(0);
+  }
+
+  private static boolean isFollower(DaemonMember member) {
+    return member.status().filter(s -> s.path("role").asText().equals("follower")).isPresent();
+  }
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.system.failover;
+
+import io.ssyncd.system.LoadedClusterFixture;
+import io.ssyncd.system.PauseDurations;
+import io.ssyncd.system.RecoveryAssertions;
+import io.ssyncd.testkit.DaemonMember;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * {@code kill -9} of each role while clients come, round after round, with the time-outs, the syncs
+ * and the JVM of the distribution: the leader, a follower, both followers one after the other. The
+ * Pound beside the daemon dies too: one that lives on may be deaf from then on, see {@link
+ * PoundWithoutEventsTest}.
+ */
+@Tag("long")
+class KillRoundsTest extends LoadedClusterFixture {
+  private static final Logger log = LoggerFactory.getLogger(KillRoundsTest.class);
+  private static final int SESSIONS_PER_STEP = 50;
+
+  /** By hand: {@code -Dssyncd.tests=soak -Dtest=KillRoundsTest -Dssyncd.rounds=10}. */
+  private static final int SOAK_ROUNDS = Integer.getInteger("ssyncd.rounds", 50);
+
+  private final PauseDurations followerLossPauses = new PauseDurations();
+
+  @Test
+  void acknowledgedSessionsSurviveKillingLeaderAndFollowersOnce() {
+    runRounds(1);
+  }
+
+  @Test
+  @Tag("share-7")
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
+  void acknowledgedSessionsSurviveThreeRoundsOfKills() {
+    runRounds(3);
+  }
+
+  @Test
+  @Tag("soak")
+  @Timeout(value = 2, unit = TimeUnit.HOURS)
+  void acknowledgedSessionsSurviveManyRoundsOfKills() {
+    runRounds(SOAK_ROUNDS);
+  }
+
+  private void runRounds(int rounds) {
+    for (int round = 1; round <= rounds; round++) {
+      killLeader(startTrafficAndAwaitLeader());
+      heal();
+      killOneFollower(startTrafficAndAwaitLeader());
+      heal();
+      killBothFollowers(startTrafficAndAwaitLeader());
+      heal();
+      log.info("round {}: {} sessions acknowledged, none lost", round, acknowledged.count());
+    }
+    log.info("kill -9 of the leader to the first session of the next: {}", pauses);
+    log.info("kill -9 of a follower to the next session: {}", followerLossPauses);
+  }
+
+  /** The leader, once it has acknowledged some of the clients that come. */
+  private DaemonMember startTrafficAndAwaitLeader() {
+    DaemonMember leader = cluster.awaitLeader();
+    acknowledged.watch(cluster);
+    clients.start();
+    awaitMoreAcknowledged(leader, 0);
+    return leader;
+  }
+
+  private void awaitMoreAcknowledged(DaemonMember leader, long baseline) {
+    cluster.awaitThat(
+        SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
+        () -> acknowledged.count(clients.keyPrefix(leader)) >= baseline + SESSIONS_PER_STEP);
+  }
+
+  private void heal() {
+    clients.stop();
+    cluster.startPounds().start();
+    RecoveryAssertions.check(cluster, acknowledged, clients);
+  }
+
+  private void killLeader(DaemonMember leader) {
+    List<DaemonMember> followers = cluster.followers();
+    long killed = System.nanoTime();
+    leader.losePower();
+    pauses.add(killed, awaitFirstAcknowledgedNanos(followers));
+  }
+
+  private void killOneFollower(DaemonMember leader) {
+    DaemonMember follower = cluster.followers().get(0);
+    long killed = System.nanoTime();
+    follower.losePower();
+    long before = acknowledged.count(clients.keyPrefix(leader));
+    cluster.awaitThat(
+        "another client acknowledged",
+        () -> acknowledged.count(clients.keyPrefix(leader)) > before);
+    followerLossPauses.add(killed, System.nanoTime());
+    awaitMoreAcknowledged(leader, before);
+  }
+
+  private void killBothFollowers(DaemonMember leader) {
+    List<DaemonMember> followers = cluster.followers();
+    followers.get(0).losePower();
+    awaitMoreAcknowledged(leader, acknowledged.count(clients.keyPrefix(leader)));
+    followers.get(1).losePower();
+    cluster.await(
+        "the leader says that it is alone and does not ingest",
+        () ->
+            leader
+                .status()
+                .filter(s -> !s.path("quorum").asBoolean(true))
+                .filter(s -> !s.path("state").asText().equals("INGESTING")));
+  }
+}

@@ -1,0 +1,69 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The main job: the leader's host is gone, its sessions are in another Pound. */
+@ExtendWith(ShowsLogsOnFailure.class)
+class KilledLeaderTest {
+  private static final Logger log = LoggerFactory.getLogger(KilledLeaderTest.class);
+  private static final int SESSIONS = 10_000;
+
+  @TempDir Path dir;
+
+  @Test
+  void newLeadersPoundHoldsAllTenThousandSessionsAfterFailover() {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir)
+            .defaultElectionTimeout()
+            .farm("f1", Farms.THREE_SERVICES)
+            .environment("SSYNCD_JAVA_OPTS", "")
+            .build()) {
+      cluster.startPounds().start();
+      DaemonMember leader = cluster.awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      cluster.awaitSessions("f1", SESSIONS);
+      List<String> before = leader.pound("f1").sessions();
+
+      final long killed = System.nanoTime();
+      leader.kill();
+      leader.pound("f1").kill();
+      DaemonMember successor = cluster.awaitLeader();
+      cluster.awaitThat(
+          SESSIONS + " sessions in its Pound",
+          () -> successor.pound("f1").sessionCount() >= SESSIONS);
+      log.info(
+          "kill -9 to {} sessions in the Pound of {}: {} ms",
+          SESSIONS,
+          successor.name(),
+          (System.nanoTime() - killed) / 1_000_000);
+
+      assertThat(successor.pound("f1").sessions()).isEqualTo(before);
+      cluster.awaitSessions("f1", SESSIONS);
+      assertThat(successor.runCtl("show", "mode").out()).isEqualTo("master\n");
+      assertOldLeaderRejoinsAsFollower(cluster, leader);
+    }
+  }
+
+  private static void assertOldLeaderRejoinsAsFollower(DaemonCluster cluster, DaemonMember old) {
+    old.pound("f1").start();
+    old.start();
+    cluster.await(
+        "the old leader follows",
+        () -> old.status().filter(s -> s.path("role").asText().equals("follower")));
+    cluster.awaitSessions("f1", SESSIONS);
+    assertThat(old.runCtl("show", "mode").out()).isEqualTo("backup\n");
+  }
+}

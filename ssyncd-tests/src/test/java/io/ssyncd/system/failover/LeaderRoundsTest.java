@@ -1,0 +1,63 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Round after round the leader dies in the middle of traffic. */
+@Tag("share-7")
+@ExtendWith(ShowsLogsOnFailure.class)
+class LeaderRoundsTest {
+  private static final int ROUNDS = 8;
+  private static final int SESSIONS = 2_000;
+
+  @TempDir Path dir;
+
+  @Test
+  void replicatedSessionsSurviveRepeatedLeaderKills() {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build()) {
+      cluster.startPounds().start();
+      Set<String> kept = new HashSet<>();
+      for (int round = 0; round < ROUNDS; round++) {
+        DaemonMember leader = cluster.awaitLeader();
+        leader.pound("f1").generateTraffic("round-" + round + "-", SESSIONS);
+        cluster.awaitConvergence();
+        cluster.awaitThat(
+            "all of this round is held",
+            () ->
+                leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt()
+                    == leader.pound("f1").sessions().size());
+        kept.addAll(keys(leader));
+        leader.pound("f1").command("rate 2000 30 live-" + round + "-");
+
+        leader.kill();
+        leader.pound("f1").kill();
+
+        DaemonMember successor = cluster.awaitLeader();
+        assertThat(keys(successor)).as("round %d", round).containsAll(kept);
+        leader.pound("f1").start();
+        leader.start();
+        cluster.awaitConvergence();
+      }
+    }
+  }
+
+  /** Without last access, which live traffic moves on. */
+  private static List<String> keys(DaemonMember member) {
+    return member.pound("f1").sessions().stream()
+        .map(line -> line.substring(0, line.lastIndexOf(' ')))
+        .toList();
+  }
+}

@@ -1,0 +1,106 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.SyncClient;
+import io.ssyncd.testkit.SyncFrame;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A Pound that takes sessions and tells of none does not keep the cluster from learning. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class PoundWithoutEventsTest {
+  /** More than its socket holds, so that Pound is still sending when it is left. */
+  private static final int SESSIONS = 2_000;
+
+  @TempDir Path dir;
+  private DaemonCluster cluster;
+  private DaemonMember affectedMember;
+
+  @BeforeEach
+  void start() {
+    cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build();
+    affectedMember = cluster.startPounds().start().awaitLeader();
+    affectedMember.pound("f1").generateTraffic("client-", SESSIONS);
+    cluster.awaitSessions("f1", SESSIONS);
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void leaderTransfersLeadershipWhileItsPoundSendsNoEvents() {
+    affectedMember.kill();
+    breakEventStream();
+    cluster.awaitLeader();
+    affectedMember.start();
+    cluster.awaitThat("it is said that the Pound is deaf", () -> warned("pound-deaf"));
+    cluster.awaitThat("it has heard of the leader", this::leaderIsKnown);
+
+    // The simulated Pound is a single process.
+    ExternalCommand.Result refused = affectedMember.runCtl("switch", "master");
+    assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
+    assertThat(refused.err().replaceAll("\\s+", " ")).contains("(pound-deaf)", "--force");
+    assertThat(affectedMember.runCtl("status").out())
+        .contains("-> Restart that Pound")
+        .doesNotContain("Run kill -9");
+    affectedMember.runCtl("switch", "master", "--force").assertSuccess();
+    cluster.awaitThat(
+        "leadership is handed on", () -> affectedMember.output().contains("Handing leadership"));
+    DaemonMember heir = cluster.awaitLeader();
+    assertThat(heir).isNotSameAs(affectedMember);
+    heir.pound("f1").generateTraffic("after-", 10);
+    cluster.awaitSessions("f1", SESSIONS + 10);
+
+    affectedMember.pound("f1").kill();
+    affectedMember.pound("f1").start();
+    cluster.awaitThat(
+        "the new Pound is heard", () -> !warned("pound-deaf") && !warned("not-ready"));
+    affectedMember.runCtl("switch", "master").assertSuccess();
+    assertThat(cluster.awaitLeader()).isSameAs(affectedMember);
+    assertThat(affectedMember.pound("f1").sessions()).hasSize(SESSIONS + 10);
+    assertThat(warned("deaf-leads")).isFalse();
+  }
+
+  /** Hangs up in the middle of a dump, as a daemon does that is killed there. */
+  private void breakEventStream() {
+    try (SyncClient client = SyncClient.connect(affectedMember.poundSocket("f1"))) {
+      client.send(SyncFrame.syncRequest("f1"));
+      assertThat(client.read(1, Duration.ofSeconds(30))).isNotEmpty();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    cluster.awaitThat("Pound is deaf", affectedMember.pound("f1")::hasStoppedSendingEvents);
+  }
+
+  private boolean leaderIsKnown() {
+    return affectedMember
+        .status()
+        .map(status -> status.path("members").findValuesAsText("state").contains("INGESTING"))
+        .orElse(false);
+  }
+
+  private boolean warned(String code) {
+    return affectedMember
+        .status()
+        .map(status -> status.path("warnings").findValuesAsText("code").contains(code))
+        .orElse(false);
+  }
+}

@@ -1,0 +1,60 @@
+package io.ssyncd.system.failover;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.RecoveryAssertions;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SteadyClientTraffic;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A follower hangs for longer than the leader takes to speak to it but once a minute. */
+@Tag("share-7")
+@ExtendWith(ShowsLogsOnFailure.class)
+class SuspendedFollowerTest {
+  private static final Logger log = LoggerFactory.getLogger(SuspendedFollowerTest.class);
+  private static final int CLIENTS_PER_SECOND = 100;
+  private static final int SUSPENDED_SECONDS = 90;
+
+  @TempDir Path dir;
+
+  @Test
+  void followerCatchesUpAfterBeingSuspendedFor90Seconds() {
+    try (DaemonCluster cluster =
+            ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.LASTING).build();
+        AcknowledgedSessions acknowledged = new AcknowledgedSessions()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember follower = cluster.followers().get(0);
+      acknowledged.watch(cluster);
+      SteadyClientTraffic clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
+      clients.start();
+      follower.suspend();
+      // The clients are the clock: so many come in that time.
+      await()
+          .atMost(3 * SUSPENDED_SECONDS, SECONDS)
+          .until(
+              () ->
+                  acknowledged.count(clients.keyPrefix(leader))
+                      >= CLIENTS_PER_SECOND * SUSPENDED_SECONDS);
+
+      long resumed = System.nanoTime();
+      follower.resume();
+      RecoveryAssertions.check(cluster, acknowledged, clients);
+      log.info(
+          "equal {} ms after SIGCONT, with {} sessions",
+          (System.nanoTime() - resumed) / 1_000_000,
+          acknowledged.count());
+    }
+  }
+}

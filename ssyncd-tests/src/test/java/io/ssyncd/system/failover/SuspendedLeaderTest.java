@@ -1,0 +1,74 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.LoadedClusterFixture;
+import io.ssyncd.system.RecoveryAssertions;
+import io.ssyncd.testkit.DaemonMember;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** SIGSTOP: the leader hangs while clients come, and goes on when another has long been elected. */
+class SuspendedLeaderTest extends LoadedClusterFixture {
+  private static final Logger log = LoggerFactory.getLogger(SuspendedLeaderTest.class);
+  private static final int STALE = 20;
+
+  @Test
+  @Tag("long")
+  void deposedLeaderCommitsNoStaleSessionsAfterResuming() {
+    runRounds(1);
+  }
+
+  @Test
+  @Tag("share-7")
+  void deposedLeaderCommitsNoStaleSessionsInThreeRounds() {
+    runRounds(3);
+  }
+
+  /** By hand: {@code -Dssyncd.tests=soak -Dtest=SuspendedLeaderTest -Dssyncd.rounds=10}. */
+  @Test
+  @Tag("soak")
+  @Timeout(value = 2, unit = TimeUnit.HOURS)
+  void deposedLeaderCommitsNoStaleSessionsInManyRounds() {
+    runRounds(Integer.getInteger("ssyncd.rounds", 50));
+  }
+
+  private void runRounds(int rounds) {
+    for (int round = 1; round <= rounds; round++) {
+      suspendAndResumeLeader("stale-" + round + "-");
+    }
+    log.info("SIGSTOP of the leader to the first session of the next: {}", pauses);
+  }
+
+  private void suspendAndResumeLeader(String stale) {
+    DaemonMember old = cluster.awaitLeader();
+    acknowledged.watch(cluster);
+    clients.start();
+    cluster.awaitThat(
+        "clients acknowledged", () -> acknowledged.count(clients.keyPrefix(old)) >= 50);
+    List<DaemonMember> followers = cluster.followers();
+
+    long suspended = System.nanoTime();
+    old.suspend();
+    // Before the socket to the daemon that does not read is full: then Pound would stop as well.
+    clients.stop(old);
+    pauses.add(suspended, awaitFirstAcknowledgedNanos(followers));
+
+    old.pound("f1").generateTraffic(stale, STALE);
+    List<String> poundOfTheOld = old.pound("f1").sessions();
+    old.resume();
+    cluster.await(
+        "the old leader follows",
+        () -> old.status().filter(s -> s.path("role").asText().equals("follower")));
+
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isIn(followers);
+    assertThat(acknowledged.count(stale)).as("sessions ingested by a deposed leader").isZero();
+    // As a follower it soon adds the next leader's sessions, but it changes none of its own.
+    assertThat(old.pound("f1").sessions()).containsAll(poundOfTheOld);
+  }
+}

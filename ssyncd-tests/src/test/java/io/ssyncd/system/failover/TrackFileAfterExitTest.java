@@ -1,0 +1,34 @@
+package io.ssyncd.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.keepalived.VipCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the unit makes of the track file when the daemon has ended. */
+class TrackFileAfterExitTest {
+  @TempDir Path dir;
+
+  @Test
+  void trackFileKeepsBlockingVipWhenDaemonExitsEarly() throws IOException {
+    Path ready = Files.writeString(dir.resolve("ready"), "-254\n");
+
+    VipCluster.runExecStopPostOnTrackFile(ready);
+
+    assertThat(ready).hasContent("-254");
+  }
+
+  @Test
+  void trackFileIsResetAfterLeaderIsKilled() throws IOException {
+    Path ready = Files.writeString(dir.resolve("ready"), "100\n");
+    Files.writeString(dir.resolve("ready.stopped"), "0\n");
+
+    VipCluster.runExecStopPostOnTrackFile(ready);
+
+    assertThat(ready).hasContent("0");
+  }
+}

@@ -1,0 +1,172 @@
+package io.ssyncd.system.keepalived;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A real keepalived as deploy/keepalived and deploy/systemd say, on a host without a daemon. */
+@Tag("long")
+class KeepalivedExamplesTest {
+  private static final String FOLLOWS_LEADER = "vip-follows-leader.conf";
+
+  /** What the daemon is called here: others may run on this machine. */
+  private static final String NAME = "ssyncd" + ProcessHandle.current().pid();
+
+  @TempDir Path dir;
+  private BalancerNetwork network;
+  private KeepalivedProcess keepalived;
+  private Path run;
+
+  @BeforeEach
+  void make() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
+    run = dir.resolve("run");
+    network = BalancerNetwork.of(1);
+    keepalived = new KeepalivedProcess(network.namespaces().get(0), dir.resolve("keepalived"));
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (network != null) {
+      keepalived.close();
+      network.close();
+    }
+  }
+
+  private String example(String file) throws IOException {
+    return Files.readString(VipCluster.EXAMPLES.resolve(file)).replace("/run/ssyncd", run + "");
+  }
+
+  /** As systemd does, by what the example's comment adds to keepalived's unit. */
+  private void start(String example) throws IOException {
+    String before = "#   ExecStartPre=";
+    List<String> commands =
+        example
+            .lines()
+            .filter(line -> line.startsWith(before))
+            .map(l -> l.substring(before.length()))
+            .toList();
+    assertThat(commands).isNotEmpty();
+    commands.forEach(command -> ExternalCommand.run(List.of(command.split(" "))).assertSuccess());
+    keepalived.configure(example.replace(" process ssyncd\n", " process " + NAME + "\n")).start();
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> keepalived.readLog().contains("Startup complete"));
+  }
+
+  private boolean holdsVip() throws Exception {
+    return network
+        .namespaces()
+        .get(0)
+        .run("ip", "-4", "addr", "show", "eth0")
+        .contains("10.0.0.100");
+  }
+
+  /** Without its directory the track file is left out, and a strict gate is none. */
+  @Test
+  void freshlyBootedHostTakesNoVipUntilTrackFileAllowsIt() throws Exception {
+    start(example(FOLLOWS_LEADER).replaceAll("(?s)track_process \\{.*?\\}", ""));
+    assertThat(run.resolve("ready")).hasContent("-254");
+    await().during(Duration.ofSeconds(2)).until(() -> !holdsVip());
+    Files.writeString(run.resolve("ready"), "100\n");
+    await().atMost(Duration.ofSeconds(30)).until(this::holdsVip);
+  }
+
+  /** {@code ssyncd --check} on a busy host: its script is at it for long. */
+  @Test
+  void keepalivedDoesNotMistakeLauncherScriptForDaemon() throws Exception {
+    Files.createDirectories(run);
+    Files.writeString(run.resolve("ready"), "100\n");
+    start(example(FOLLOWS_LEADER));
+    Path home = Distribution.currentBuild().home();
+    Path copy = Files.createDirectories(dir.resolve("home/bin"));
+    Files.createSymbolicLink(dir.resolve("home/lib"), home.resolve("lib"));
+    Files.copy(home.resolve("bin/ssyncd"), copy.resolve(NAME));
+    assertThat(copy.resolve(NAME).toFile().setExecutable(true)).isTrue();
+    // Nobody writes there, so the script waits where it asks which Java this is.
+    Path java = Files.createDirectories(dir.resolve("java/bin"));
+    Files.copy(Path.of("/bin/true"), java.resolve("java"), StandardCopyOption.COPY_ATTRIBUTES);
+    ExternalCommand.run(List.of("mkfifo", dir.resolve("java/release").toString())).assertSuccess();
+
+    ProcessBuilder launcher = new ProcessBuilder(copy.resolve(NAME).toString(), "--check");
+    launcher.environment().put("JAVA_HOME", dir.resolve("java").toString());
+    Process started = launcher.inheritIO().start();
+    try {
+      await().during(Duration.ofSeconds(3)).until(() -> started.isAlive() && !holdsVip());
+    } finally {
+      started.destroyForcibly();
+    }
+  }
+
+  /** Units that come after each other start neither; what was advised once is still there. */
+  @ParameterizedTest
+  @ValueSource(strings = {FOLLOWS_LEADER, "leadership-follows-vip.conf", ""})
+  void systemdUnitsHaveNoOrderingCycle(String file) throws Exception {
+    Path keepalivedUnit = Path.of("/lib/systemd/system/keepalived.service");
+    Path analyze = Path.of("/usr/bin/systemd-analyze");
+    assumeTrue(Files.exists(keepalivedUnit) && Files.exists(analyze), "there is a systemd");
+    Path units = Files.createDirectories(dir.resolve("units/keepalived.service.d")).getParent();
+    String unit = Files.readString(Path.of("..", "deploy", "systemd", "ssyncd.service"));
+    Path ours = units.resolve("ssyncd.service");
+    Files.writeString(ours, unit.replaceAll("/opt/ssyncd/bin/\\w+", "/bin/true"));
+    Path theirs = Files.copy(keepalivedUnit, units.resolve("keepalived.service"));
+    String added =
+        file.isEmpty()
+            ? "[Unit]\nAfter=ssyncd.service\n"
+            : example(file)
+                .lines()
+                .dropWhile(line -> !line.equals("#   [Unit]"))
+                .takeWhile(line -> line.startsWith("#   "))
+                .map(line -> line.substring(4) + "\n")
+                .collect(Collectors.joining());
+    assertThat(added).contains("=ssyncd.service\n");
+    Files.writeString(units.resolve("keepalived.service.d/override.conf"), added);
+
+    ExternalCommand.Result verified =
+        ExternalCommand.run(
+            List.of(
+                "env",
+                "SYSTEMD_UNIT_PATH=" + units + ":",
+                analyze.toString(),
+                "verify",
+                "--man=no",
+                ours.toString(),
+                theirs.toString()));
+
+    assertThat(verified.exit()).as(verified.err()).isZero();
+    assertThat(verified.err()).doesNotContain("ssyncd.service", "cycle");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {FOLLOWS_LEADER, "leadership-follows-vip.conf"})
+  void examplesRaiseKeepalivedRealtimeCpuLimit(String file) throws Exception {
+    start(example(file));
+    assertThat(keepalived.pids())
+        .anySatisfy(
+            pid -> {
+              String limits = Files.readString(Path.of("/proc", Long.toString(pid), "limits"));
+              assertThat(limits).containsPattern("Max realtime timeout +500000 +1000000 +us");
+            });
+  }
+}

@@ -1,0 +1,123 @@
+package io.ssyncd.system.keepalived;
+
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.system.PoundHttpSimulator;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Balancers with real keepaliveds, as an example under deploy/keepalived has them, and what they
+ * look at: a process in the place of the daemon, and Pound's HTTP. Used by one thread.
+ */
+final class KeepalivedOnlyCluster implements AutoCloseable {
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+  private final Path directory;
+  private final BalancerNetwork network;
+  private final List<Host> hosts = new ArrayList<>();
+  private final Process daemon;
+
+  /** A balancer. */
+  record Host(
+      NetworkNamespace namespace,
+      KeepalivedProcess keepalived,
+      Path track,
+      PoundHttpSimulator pound) {
+    /** As the daemon does. */
+    void writeTrackFile(int value) throws IOException {
+      Path next = track.resolveSibling("next");
+      Files.writeString(next, value + "\n");
+      Files.move(next, track, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    boolean holdsVip() {
+      try {
+        Path routes = Path.of("/proc", Long.toString(namespace.pid()), "net", "fib_trie");
+        return Files.readString(routes).contains(" 10.0.0.100\n");
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
+
+    /** How often its keepalived said so. */
+    int countLogMatches(String words) {
+      return keepalived.readLog().split(words, -1).length - 1;
+    }
+  }
+
+  /** Started; the first has the highest priority. */
+  KeepalivedOnlyCluster(Path directory, String example, int count) throws Exception {
+    this.directory = directory;
+    String name = "ssyncd" + ProcessHandle.current().pid();
+    Path sleeper = directory.resolve(name);
+    Files.copy(Path.of("/bin/sleep"), sleeper, StandardCopyOption.COPY_ATTRIBUTES);
+    daemon = new ProcessBuilder(sleeper.toString(), "3600").start();
+    network = BalancerNetwork.of(count);
+    String text =
+        Files.readString(VipCluster.EXAMPLES.resolve(example))
+            .replace(" process ssyncd\n", " process " + name + "\n");
+    for (int i = 0; i < count; i++) {
+      hosts.add(host(i, text));
+    }
+  }
+
+  private Host host(int number, String example) throws IOException {
+    Path own = Files.createDirectories(directory.resolve("lb" + number));
+    NetworkNamespace namespace = network.namespaces().get(number);
+    Path java =
+        Files.createSymbolicLink(own.resolve("java"), Path.of(System.getProperty("java.home")));
+    Path pound = java.resolve("bin/java");
+    String text =
+        example
+            .replace("/run/ssyncd", own.toString())
+            .replace(" process pound\n", " process \"" + pound + "\"\n    full_command\n")
+            .replace(" priority 103\n", " priority " + (103 - number) + "\n");
+    return new Host(
+        namespace,
+        new KeepalivedProcess(namespace, own).configure(text).start(),
+        own.resolve("ready"),
+        new PoundHttpSimulator(network.hosts().get(number), pound));
+  }
+
+  Host host(int number) {
+    return hosts.get(number);
+  }
+
+  /** How often any became master. */
+  int countMasterTransitions() {
+    return countLogMatches("Entering MASTER STATE");
+  }
+
+  /** How often any said so. */
+  int countLogMatches(String words) {
+    return hosts.stream().mapToInt(host -> host.countLogMatches(words)).sum();
+  }
+
+  /** Waits until that one alone has the address. */
+  void awaitVipOn(Host on) {
+    await()
+        .atMost(TIMEOUT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(() -> hosts.stream().allMatch(host -> host.holdsVip() == host.equals(on)));
+  }
+
+  @Override
+  public void close() throws Exception {
+    for (Host host : hosts) {
+      host.keepalived().close();
+      host.pound().close();
+    }
+    int unused = daemon.destroyForcibly().waitFor();
+    network.close();
+  }
+}

@@ -1,0 +1,125 @@
+package io.ssyncd.system.keepalived;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A balancer whose Pound does not serve gives the address away while another one's does. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class KeepalivedPoundTest {
+  private static final Logger log = LoggerFactory.getLogger(KeepalivedPoundTest.class);
+  private static final int SESSIONS = 300;
+
+  @TempDir Path dir;
+  private VipCluster balancers;
+
+  @BeforeEach
+  void assumeKeepalivedAndNamespaces() {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (balancers != null) {
+      balancers.close();
+    }
+  }
+
+  private DaemonMember start(String example, String... lines) throws Exception {
+    balancers = new VipCluster(dir, example, lines);
+    balancers.start();
+    DaemonMember master = balancers.awaitMaster();
+    master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    balancers.cluster().awaitCount("http", VipCluster.FARM, SESSIONS);
+    return master;
+  }
+
+  private DaemonMember awaitAnother(DaemonMember than, String why) {
+    long since = System.nanoTime();
+    List<DaemonMember> others = new ArrayList<>(balancers.cluster().members());
+    others.remove(than);
+    balancers
+        .cluster()
+        .awaitThat(
+            "the address on another one, " + why,
+            () -> !balancers.holdsVip(than) && others.stream().anyMatch(balancers::holdsVip));
+    log.info("{}: the address is on another one after {} ms", why, ms(since));
+    DaemonMember heir = balancers.awaitMaster();
+    log.info("{}: and {} collects after {} ms", why, heir.name(), ms(since));
+    assertThat(heir).isNotSameAs(than);
+    assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+    return heir;
+  }
+
+  private static long ms(long since) {
+    return (System.nanoTime() - since) / 1_000_000;
+  }
+
+  @Test
+  void poundFailureMovesVipWhenVipFollowsLeader() throws Exception {
+    assertFailoverOnDeadAndHungPound("vip-follows-leader.conf", "promotion.gate = strict");
+  }
+
+  @Test
+  void poundFailureMovesVipWhenLeadershipFollowsVip() throws Exception {
+    assertFailoverOnDeadAndHungPound("leadership-follows-vip.conf", "promotion.follow-vip = true");
+  }
+
+  /** keepalived decides there, whether a daemon runs or not. */
+  @Test
+  void keepalivedWithoutDaemonMovesVipOncePerDeadOrHungPound() throws Exception {
+    try (KeepalivedOnlyCluster two =
+        new KeepalivedOnlyCluster(dir, "leadership-follows-vip.conf", 2)) {
+      KeepalivedOnlyCluster.Host first = two.host(0);
+      KeepalivedOnlyCluster.Host second = two.host(1);
+      two.awaitVipOn(first);
+      long since = System.nanoTime();
+      first.pound().close();
+      two.awaitVipOn(second);
+      log.info("a dead Pound: the address is on another one after {} ms", ms(since));
+      first.pound().start();
+      two.awaitVipOn(first);
+
+      since = System.nanoTime();
+      first.pound().suspend();
+      two.awaitVipOn(second);
+      log.info("one that hangs: the address is on another one after {} ms", ms(since));
+      int moves = two.countMasterTransitions();
+      second.pound().suspend();
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> second.countLogMatches("VRRP_Script.pound_answers. failed") > 0);
+      two.awaitVipOn(first); // the better one of two that do not serve
+      await().during(Duration.ofSeconds(5)).until(first::holdsVip);
+      assertThat(two.countMasterTransitions()).as("no going to and fro").isEqualTo(moves + 1);
+    }
+  }
+
+  private void assertFailoverOnDeadAndHungPound(String example, String line) throws Exception {
+    DaemonMember first = start(example, line);
+    balancers.killPound(first);
+    DaemonMember second = awaitAnother(first, "a dead Pound");
+    balancers.startPound(first);
+    balancers.http(second).suspend();
+    awaitAnother(second, "a Pound that hangs");
+  }
+}

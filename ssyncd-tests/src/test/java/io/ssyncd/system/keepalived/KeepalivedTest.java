@@ -1,0 +1,269 @@
+package io.ssyncd.system.keepalived;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.PauseDurations;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.KeepalivedExample;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Real keepalived, as deploy/keepalived configures it, on three balancers apart with real kernel
+ * tables: the address waits for the sessions, or leadership follows the address.
+ */
+@ExtendWith(ShowsLogsOnFailure.class)
+class KeepalivedTest {
+  private static final Logger log = LoggerFactory.getLogger(KeepalivedTest.class);
+  private static final int SESSIONS = 300;
+  private static final int ENTRIES = 60;
+
+  @TempDir Path dir;
+  private VipCluster balancers;
+  private DaemonCluster cluster;
+
+  @BeforeEach
+  void assumeKeepalivedAndNamespaces() {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (balancers != null) {
+      balancers.close();
+    }
+  }
+
+  private DaemonMember start(String example, String... lines) throws Exception {
+    balancers = new VipCluster(dir, example, lines);
+    cluster = balancers.cluster();
+    balancers.start();
+    DaemonMember master = balancers.awaitMaster();
+    master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    Path table = balancers.network().of(master).recentTablesDirectory().resolve(VipCluster.TABLE);
+    for (int i = 1; i <= ENTRIES; i++) {
+      Files.writeString(table, "+203.0.113." + i);
+    }
+    cluster.awaitCount("http", VipCluster.FARM, SESSIONS);
+    cluster.awaitCount("recent", VipCluster.TABLE, ENTRIES);
+    return master;
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "vip-follows-leader.conf",
+        "vip-follows-leader-no-pound.conf",
+        "leadership-follows-vip.conf"
+      })
+  void examplesPassKeepalivedConfigCheck(String example) throws Exception {
+    try (BalancerNetwork network = BalancerNetwork.of(1)) {
+      String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
+      Path file = dir.resolve(example);
+      Files.writeString(file, KeepalivedExample.withHeartbeatCheck(text, dir));
+      KeepalivedProcess.validateConfig(network.namespaces().get(0), file);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void strictGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
+    strictRounds(1);
+  }
+
+  @Test
+  @Tag("share-7")
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
+  void strictGateMovesVipOnlyAfterSessionsAreRestoredIn20Failovers() throws Exception {
+    strictRounds(20);
+  }
+
+  private void strictRounds(int rounds) throws Exception {
+    DaemonMember master =
+        start("vip-follows-leader.conf", "promotion.gate = strict", "promotion.deadline = 60 s");
+    VipObserver observer = new VipObserver(balancers);
+    observer.expect(master.pound(VipCluster.FARM).sessions(), balancers.entries(master));
+    PauseDurations addresses = new PauseDurations();
+    PauseDurations verified = new PauseDurations();
+    for (int round = 1; round <= rounds; round++) {
+      DaemonMember dead = master;
+      List<DaemonMember> living = new ArrayList<>(cluster.members());
+      living.remove(dead);
+      long died = System.nanoTime();
+      balancers.crashHost(dead);
+      observed(
+          observer,
+          living,
+          "a balancer that is ready",
+          () -> living.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
+      verified.add(died, System.nanoTime());
+      DaemonMember heir =
+          observed(
+              observer,
+              living,
+              "the address on one that lives",
+              () -> living.stream().filter(balancers::holdsVip).findFirst());
+      addresses.add(died, System.nanoTime());
+
+      balancers.bootHost(dead);
+      master =
+          observed(
+              observer,
+              cluster.members(),
+              "all three in sync, one with the address, which collects",
+              this::master);
+      log.info("round {}: from {} to {}", round, dead.name(), heir.name());
+    }
+    observer.check();
+    log.info("kill -9 of the leader's machine to the next one being ready: {}", verified);
+    log.info("kill -9 of the leader's machine to the address on the next one: {}", addresses);
+  }
+
+  private <T> T observed(
+      VipObserver observer, List<DaemonMember> living, String what, Supplier<Optional<T>> look) {
+    try {
+      return cluster.await(
+          what,
+          () -> {
+            observer.checkVipHolders(living);
+            return look.get();
+          });
+    } catch (AssertionError e) {
+      e.addSuppressed(new IllegalStateException(balancers.keepalivedLogs()));
+      throw e;
+    }
+  }
+
+  /** The one that holds the address and collects, once all three are in sync. */
+  private Optional<DaemonMember> master() {
+    List<DaemonMember> holders = balancers.vipHolders(cluster.members());
+    boolean whole =
+        holders.size() == 1
+            && VipCluster.isIngesting(holders.get(0))
+            && cluster.statuses().size() == 3
+            && cluster.statuses().stream().allMatch(status -> status.path("inSync").asBoolean());
+    return whole ? Optional.of(holders.get(0)) : Optional.empty();
+  }
+
+  @Test
+  @Tag("long")
+  void leadershipFollowsVipButIgnoresFlapping() throws Exception {
+    // By its priority lb1; on a busy machine another may have been faster.
+    DaemonMember first =
+        start(
+            "leadership-follows-vip.conf",
+            "promotion.follow-vip = true",
+            "promotion.hold-down = 5 m");
+    List<DaemonMember> others = new ArrayList<>(cluster.members());
+    others.remove(first);
+    DaemonMember second = others.get(0);
+
+    moveTo(second);
+    assertThat(balancers.awaitMaster()).isSameAs(second);
+    assertThat(second.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+    second.pound(VipCluster.FARM).generateTraffic("second-", SESSIONS);
+    cluster.awaitCount("http", VipCluster.FARM, 2 * SESSIONS);
+    long asked = leadershipRequestCount(first) + leadershipRequestCount(second);
+    assertThat(leadershipRequestCount(second)).as("how often it asked for leadership").isPositive();
+
+    for (int i = 0; i < 2; i++) {
+      moveTo(first);
+      awaitKnown(first, "here");
+      moveTo(second);
+      awaitKnown(second, "here");
+    }
+
+    cluster.awaitThat("flaps are warned of", () -> first.hasWarning("vip-flaps"));
+    assertThat(leadershipRequestCount(first) + leadershipRequestCount(second))
+        .as("how often it was asked for, flaps included")
+        .isEqualTo(asked);
+  }
+
+  /** How often a member asked for leadership, by its log. */
+  private static long leadershipRequestCount(DaemonMember member) {
+    return member
+        .output()
+        .lines()
+        .filter(line -> line.contains("Requesting leadership because"))
+        .count();
+  }
+
+  /** By the priorities, as an operator does it. */
+  private void moveTo(DaemonMember member) {
+    for (DaemonMember each : cluster.members()) {
+      balancers.configure(each, each == member ? 103 : 50);
+      balancers.keepalived(each).reload();
+    }
+    cluster.awaitThat(
+        "the address on " + member.name(),
+        () -> balancers.vipHolders(cluster.members()).equals(List.of(member)));
+  }
+
+  private void awaitKnown(DaemonMember member, String vip) {
+    cluster.awaitThat(
+        member.name() + " knows that the address is " + vip,
+        () ->
+            member
+                .status()
+                .filter(s -> s.path("keepalived").path("vip").asText().equals(vip))
+                .isPresent());
+  }
+
+  /** By {@code vrrp_track_process}: what the daemon left in its track file is not believed. */
+  @Test
+  @Tag("long")
+  void killedDaemonLosesVipDespiteStaleTrackFile() throws Exception {
+    DaemonMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
+    master.kill();
+    cluster.awaitThat("no address on it", () -> !balancers.holdsVip(master));
+    assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
+    DaemonMember heir = balancers.awaitMaster();
+    assertThat(heir).isNotSameAs(master);
+    assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+    assertThat(balancers.keepalived(master).readLog()).contains("Quorum lost for tracked process");
+  }
+
+  @Test
+  @Tag("long")
+  void vipMovesToNextLeaderAfterDaemonIsKilled() throws Exception {
+    DaemonMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
+    master.kill();
+    List<DaemonMember> others = new ArrayList<>(cluster.members());
+    others.remove(master);
+    DaemonMember heir =
+        cluster.await(
+            "a balancer that is ready",
+            () -> others.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
+    assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
+    balancers.runExecStopPost(master);
+    assertThat(VipObserver.readTrackFile(master)).as("with a strict gate").isEqualTo(-254);
+    cluster.awaitThat(
+        "the address on the next leader alone",
+        () -> balancers.vipHolders(cluster.members()).equals(List.of(heir)));
+    cluster.awaitThat("it collects", () -> VipCluster.isIngesting(heir));
+    assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+  }
+}

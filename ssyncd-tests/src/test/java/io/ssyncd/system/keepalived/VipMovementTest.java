@@ -1,0 +1,247 @@
+package io.ssyncd.system.keepalived;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.KeepalivedExample;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The path of the VIP under real keepaliveds in handovers, hangs and pauses. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Timeout(value = 5, unit = TimeUnit.MINUTES)
+class VipMovementTest {
+  private static final Logger log = LoggerFactory.getLogger(VipMovementTest.class);
+  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 2);
+  private static final int SESSIONS = 300;
+  private static final String FOLLOW_VIP = "follow-vip";
+
+  @TempDir Path dir;
+  private VipCluster balancers;
+  private DaemonCluster cluster;
+  private String setup;
+
+  private interface Action {
+    void on(DaemonMember leader) throws Exception;
+  }
+
+  @BeforeEach
+  void requireRootAndKeepalived() {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (balancers != null) {
+      balancers.close();
+    }
+  }
+
+  /**
+   * @param gate a value of promotion.gate, or {@link #FOLLOW_VIP}
+   * @param heartbeat false for the examples of 1.0.0, which differ only by that check
+   */
+  private void start(String gate, boolean heartbeat) throws Exception {
+    setup = gate + (heartbeat ? "" : ", 1.0.0 example");
+    boolean follows = gate.equals(FOLLOW_VIP);
+    String file = follows ? "leadership-follows-vip.conf" : "vip-follows-leader.conf";
+    String text = Files.readString(VipCluster.EXAMPLES.resolve(file));
+    text = gate.equals("priority") ? KeepalivedExample.forPriorityGate(text) : text;
+    text =
+        heartbeat
+            ? text
+            : text.replaceAll("(?s)vrrp_script ssyncd_alive .*?}| +ssyncd_alive\n", "");
+    String line = follows ? "promotion.follow-vip = true" : "promotion.gate = " + gate;
+    balancers = new VipCluster(dir, new KeepalivedExample(text), line);
+    cluster = balancers.cluster();
+    balancers.start();
+    awaitStableVipHolder().pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    cluster.awaitCount("http", VipCluster.FARM, SESSIONS);
+  }
+
+  /** Waits until one member serves and no member has had a warning about the VIP for a while. */
+  private DaemonMember awaitStableVipHolder() {
+    DaemonMember unused = balancers.awaitMaster();
+    await()
+        .atMost(DaemonCluster.TIMEOUT)
+        .during(Duration.ofMillis(1500))
+        .until(
+            () ->
+                cluster.members().stream()
+                    .allMatch(
+                        each ->
+                            each.isActive()
+                                && !each.hasWarning("vip-refused")
+                                && !each.hasWarning("vip-elsewhere")));
+    return balancers.awaitMaster();
+  }
+
+  /** The member that keepalived would choose last. */
+  private DaemonMember lowestOtherThan(DaemonMember leader) {
+    List<DaemonMember> members = cluster.members();
+    return members.get(members.get(2) == leader ? 1 : 2);
+  }
+
+  private void switchTo(DaemonMember member) {
+    member.runCtl("switch", "master").assertSuccess();
+  }
+
+  /** Runs an action and waits for another member to serve; returns the VIP's arrivals. */
+  private List<String> recordVipMoves(String what, DaemonMember leader, Action action)
+      throws Exception {
+    List<DaemonMember> others = cluster.members().stream().filter(each -> each != leader).toList();
+    try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
+      action.on(leader);
+      cluster.awaitThat(
+          "another member serves after " + what,
+          () -> balancers.vipHolders(others).stream().anyMatch(VipCluster::isIngesting));
+      log.info("{}, {} on {}: {}", setup, what, leader.name(), path);
+      return path.arrivals();
+    }
+  }
+
+  /** Returns the old leader. */
+  private DaemonMember assertVipMovesDirectly(String what, Action action) throws Exception {
+    DaemonMember leader = awaitStableVipHolder();
+    List<String> arrivals = recordVipMoves(what, leader, action);
+    assertThat(arrivals).as(what).containsExactly(balancers.awaitMaster().name());
+    return leader;
+  }
+
+  @Test
+  @Tag("long")
+  void switchAndShutdownMoveTheVipDirectlyToTheNewLeader() throws Exception {
+    start("priority", true);
+    assertVipMovesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
+    assertVipMovesDirectly("SIGTERM", DaemonMember::stop);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"priority, true", "strict, true", "priority, false", "strict, false"})
+  @Tag("share-7")
+  void everyPlannedHandoverMovesTheVipOnlyToTheNextLeader(String gate, boolean heartbeat)
+      throws Exception {
+    start(gate, heartbeat);
+    assertVipMovesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
+    assertVipMovesDirectly(
+            "maintenance on", leader -> leader.runCtl("maintenance", "on").assertSuccess())
+        .runCtl("maintenance", "off")
+        .assertSuccess();
+    assertVipMovesDirectly("SIGTERM", DaemonMember::stop).start();
+    balancers.startPound(assertVipMovesDirectly("a dead Pound", balancers::killPound));
+    assertVipMovesDirectly("drain", leader -> leader.runCtl("drain").assertSuccess());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"priority", "strict", FOLLOW_VIP})
+  @Tag("share-7")
+  void hungDaemonLosesTheVipButBrieflyPausedDaemonKeepsIt(String gate) throws Exception {
+    start(gate, true);
+    for (int round = 0; round < ROUNDS; round++) {
+      assertPauseKeepsVip(awaitStableVipHolder());
+      DaemonMember hung = awaitStableVipHolder();
+      assertThat(recordVipMoves("a hang", hung, DaemonMember::suspend)).isNotEmpty();
+      cluster.awaitThat("the hung member has lost the VIP", () -> !balancers.holdsVip(hung));
+      hung.resume();
+    }
+  }
+
+  private void assertPauseKeepsVip(DaemonMember leader) throws Exception {
+    try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
+      leader.suspend();
+      TimeUnit.SECONDS.sleep(1); // the mishap itself
+      leader.resume();
+      DaemonMember next = awaitStableVipHolder();
+      log.info("{}, a pause on {}: {}", setup, leader.name(), path);
+      assertThat(path.arrivals()).isEmpty();
+      assertThat(next).isSameAs(leader);
+    }
+  }
+
+  @Test
+  @Tag("share-7")
+  void theVipStaysIfAllDaemonsHang() throws Exception {
+    start("strict", true);
+    DaemonMember leader = awaitStableVipHolder();
+    cluster.members().forEach(DaemonMember::suspend);
+    cluster.awaitThat(
+        "every check has failed",
+        () ->
+            cluster.members().stream()
+                .allMatch(
+                    each ->
+                        balancers.keepalived(each).readLog().contains("(ssyncd_alive) failed")));
+    await()
+        .during(Duration.ofSeconds(2))
+        .until(() -> balancers.vipHolders(cluster.members()).equals(List.of(leader)));
+    cluster.members().forEach(DaemonMember::resume);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"priority", "strict"})
+  @Tag("share-7")
+  void vipAndLeadershipConvergeOnOneMemberAfterACrash(String gate) throws Exception {
+    start(gate, true);
+    for (int round = 0; round < ROUNDS; round++) {
+      DaemonMember dead = awaitStableVipHolder();
+      assertThat(recordVipMoves("a crash", dead, balancers::crashHost)).isNotEmpty();
+      balancers.bootHost(dead);
+      assertThat(awaitStableVipHolder().pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+    }
+  }
+
+  @Test
+  @Tag("share-7")
+  void standbyWithStrictGateWarnsWhenKeepalivedOrItsLinkIsDown() throws Exception {
+    start("strict", true);
+    DaemonMember standby = lowestOtherThan(awaitStableVipHolder());
+    KeepalivedProcess keepalived = balancers.keepalived(standby);
+    NetworkNamespace host = balancers.network().of(standby);
+    assertVipRefusedUntilRepair(
+        standby, "kill -9", any -> keepalived.kill(), any -> keepalived.start());
+    assertVipRefusedUntilRepair(
+        standby, "a stop", any -> keepalived.stop(), any -> keepalived.start());
+    assertVipRefusedUntilRepair(
+        standby,
+        "a link failure",
+        any -> host.run("ip", "link", "set", "eth0", "down"),
+        any -> host.run("ip", "link", "set", "eth0", "up"));
+  }
+
+  private void assertVipRefusedUntilRepair(
+      DaemonMember member, String what, Action fault, Action repair) throws Exception {
+    long start = System.nanoTime();
+    fault.on(member);
+    cluster.awaitThat(what + " is noticed", () -> member.hasWarning("vip-refused"));
+    long noticed = System.nanoTime();
+    repair.on(member);
+    cluster.awaitThat("the repair is noticed", () -> !member.hasWarning("vip-refused"));
+    log.info(
+        "{} was noticed after {} ms, and its repair after {} ms",
+        what,
+        TimeUnit.NANOSECONDS.toMillis(noticed - start),
+        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - noticed));
+  }
+}

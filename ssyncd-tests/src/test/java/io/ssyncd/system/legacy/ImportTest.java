@@ -1,0 +1,178 @@
+package io.ssyncd.system.legacy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.system.standby.BackgroundImport;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.LegacyMasterSimulator;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code ssyncdctl import}: a cluster of processes takes over from a double of the old master. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class ImportTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final int SESSIONS = 10_000;
+  private static final int ENTRIES = 100;
+  private static final long COUNTER = (1L << 32) + 5_000_000;
+
+  @TempDir static Path dir;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
+
+  @BeforeAll
+  static void start() {
+    cluster = ClusterSpec.in(dir).addConfigLine("http.delete-hold = 1 s").build();
+    leader = cluster.start().awaitLeader();
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  private static JsonNode json(String text) throws IOException {
+    return JSON.readTree(text);
+  }
+
+  @Test
+  void importsAllRecordsDespiteConnectionLoss() throws IOException {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      long now = System.currentTimeMillis() / 1000;
+      for (int i = 0; i < SESSIONS; i++) {
+        old.putSession("f1", i % 2, i % 3, i % 4, "client-" + i, "10.0.0." + i % 4, now - i % 100);
+      }
+      for (int i = 0; i < ENTRIES; i++) {
+        long seen = COUNTER - 250L * i;
+        old.putRecentEntry("T" + i % 2, "10.1.0." + i, 64, 2, seen - 500, seen);
+      }
+      old.sendFirstBytesSingly(4_000).disconnectAfterBytes(250_000);
+
+      ExternalCommand.Result first = leader.runCtl("import", old.hostAndPort(), "-o", "json");
+
+      JsonNode report = json(first.assertSuccess().out());
+      assertThat(report.path("version").asInt()).isEqualTo(1);
+      assertThat(report.path("connections").asInt()).isEqualTo(2);
+      assertThat(report.path("complete").asBoolean()).isTrue();
+      assertThat(report.path("http").path("added").asInt()).isEqualTo(SESSIONS);
+      assertThat(report.path("recent").path("added").asInt()).isEqualTo(ENTRIES);
+      assertThat(report.path("http").path("refused")).isEmpty();
+      assertThat(report.path("absent").asInt()).isZero();
+      assertThat(report.path("scopes").toString())
+          .isEqualTo(
+              "[{\"kind\":\"http\",\"scope\":\"f1\",\"count\":10000},"
+                  + "{\"kind\":\"recent\",\"scope\":\"T0\",\"count\":50},"
+                  + "{\"kind\":\"recent\",\"scope\":\"T1\",\"count\":50}]");
+      assertThat(report.path("notes").toString()).contains("no client arrived");
+      cluster.awaitCount("http", "f1", SESSIONS);
+      cluster.awaitCount("recent", "T0", ENTRIES / 2);
+      cluster.awaitCount("recent", "T1", ENTRIES / 2);
+    }
+  }
+
+  @Test
+  void continuousImportKeepsSessionsWhenLegacyMasterClearsOrDies() throws Exception {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      long now = System.currentTimeMillis() / 1000;
+      for (int i = 0; i < 50; i++) {
+        old.putSession("f2", 0, 0, 0, "client-" + i, "10.0.0.1", now);
+      }
+      try (BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
+        cluster.awaitCount("http", "f2", 50);
+        old.putSession("f2", 0, 0, 0, "client-50", "10.0.0.1", now);
+        cluster.awaitCount("http", "f2", 51);
+        old.deleteSession("f2", 0, 0, "client-0");
+        cluster.awaitCount("http", "f2", 50);
+        // Its Pound restarts, and comes back empty but for who came since.
+        old.clear("f2").putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
+        cluster.awaitCount("http", "f2", 51);
+        int hellos = old.helloCount();
+        old.goOffline();
+        cluster.awaitThat("a warning", () -> leader.hasWarning("import-disconnected"));
+        old.goOnline();
+        cluster.awaitThat("another hello", () -> old.helloCount() > hellos);
+        old.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
+        cluster.awaitCount("http", "f2", 52);
+        cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
+
+        assertThat(leader.runCtl("import", old.hostAndPort()).exit()).isEqualTo(75);
+        String report = follow.end();
+        assertThat(report).contains("clear all records: 1", "connected 2 times", "http f2: ");
+      }
+      int known = old.sessionCount();
+      JsonNode again =
+          json(leader.runCtl("import", old.hostAndPort(), "-o", "json").assertSuccess().out());
+      assertThat(again.path("http").path("added").asInt()).isZero();
+      assertThat(again.path("http").path("unchanged").asInt()).isEqualTo(known);
+    }
+  }
+
+  @Test
+  void stoppedImportPrintsCompleteReport() throws Exception {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1");
+        BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
+      cluster.awaitThat("a hello", () -> old.helloCount() > 0);
+      long now = System.currentTimeMillis() / 1000;
+      for (int i = 0; i < 100; i++) {
+        old.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
+      }
+      cluster.awaitCount("http", "f4", 100);
+      assertThat(follow.end()).contains("http f4: 100");
+      // And the next one begins at once.
+      leader.runCtl("import", old.hostAndPort()).assertSuccess();
+    }
+  }
+
+  @Test
+  void aKilledClientDoesNotKeepTheNextOneFromImporting() {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      try (BackgroundImport killed = BackgroundImport.start(leader, old.hostAndPort())) {
+        cluster.awaitThat("a hello", () -> old.helloCount() > 0);
+      }
+      leader.runCtl("import", old.hostAndPort()).assertSuccess();
+    }
+  }
+
+  @Test
+  void importOnFollowerFailsAndNamesTheLeader() {
+    DaemonMember follower = cluster.followers().get(0);
+    ExternalCommand.Result result = follower.runCtl("import", "127.0.0.1:1");
+    assertThat(result.exit()).isEqualTo(75);
+    assertThat(result.err()).contains("leader is " + leader.name());
+    assertThat(leader.runCtl("import", "nonsense").exit()).isEqualTo(64);
+  }
+
+  @Test
+  void malformedInputCausesReconnectWithoutDataLoss() throws IOException {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      long now = System.currentTimeMillis() / 1000;
+      old.putSession("f3", 0, 0, 0, "good", "10.0.0.1", now);
+      old.putSession("f3", 0, 0, 0, "", "10.0.0.1", now);
+      try (BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
+        cluster.awaitCount("http", "f3", 1);
+        int hellos = old.helloCount();
+        old.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        cluster.awaitThat("another hello", () -> old.helloCount() > hellos);
+        assertThat(leader.output())
+            .containsPattern("byte 0 .*empty-key")
+            .containsPattern("violates .* byte \\d+");
+        assertThat(follow.end()).contains("legacy master " + old.hostAndPort());
+      }
+      cluster.awaitCount("http", "f3", 1);
+    }
+  }
+}

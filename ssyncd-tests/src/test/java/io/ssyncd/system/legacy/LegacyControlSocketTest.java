@@ -1,0 +1,158 @@
+package io.ssyncd.system.legacy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.SimulatorSessionType;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.LegacyMasterSimulator;
+import io.ssyncd.testkit.ProtocolCaptures;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * {@code control.legacy-socket}: what the old tool and the old daemon said to each other, captured,
+ * is said again to daemons of ours, in the same order and with the same answers.
+ */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class LegacyControlSocketTest {
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
+  private static final String BACKEND = "10.0.0.1";
+  private static final Pattern LINE =
+      Pattern.compile("(\\S+ \\S+(?: \\S+)?) +req=([0-9a-f ]+) resp='(.*)' rc=0 stdout=.*");
+
+  @TempDir static Path dir;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
+  private static DaemonMember follower;
+
+  /** A captured request and its answer. */
+  private record Exchange(String command, byte[] request, String answer) {}
+
+  @BeforeAll
+  static void start() throws IOException {
+    Files.createDirectory(dir.resolve("proc"));
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .farm(capturedFarm())
+            .addConfigLine("recent.proc-dir = \"" + dir.resolve("proc") + "\"");
+    for (String name : List.of("lb1", "lb2", "lb3")) {
+      spec.addMemberConfigLine(
+          name, "control.legacy-socket = \"" + dir.resolve(name + ".old") + "\"");
+    }
+    cluster = spec.build();
+    // The farm is started by the old tool, not by the file.
+    cluster
+        .members()
+        .forEach(
+            member ->
+                member.reconfigure("\"f1\" { config = \"" + member.poundConfig("f1") + "\" }", ""));
+    leader = cluster.startPounds().start().awaitLeader();
+    follower = cluster.followers().get(0);
+  }
+
+  /**
+   * The farm must have the backend of the captured session. Otherwise a member that checks the
+   * table while it holds that session reports itself as unprepared, and leadership can move.
+   */
+  private static Farm capturedFarm() {
+    Farm.Service service =
+        new Farm.Service(
+            "s0",
+            SimulatorSessionType.HEADER,
+            "X-Session",
+            99_999_999,
+            List.of(Farm.Backend.of(BACKEND, 80)));
+    return new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  private static List<Exchange> captured() {
+    List<Exchange> all = new ArrayList<>();
+    String text =
+        new String(
+            ProtocolCaptures.resource(ProtocolCaptures.CONTROL_PROTOCOL), StandardCharsets.UTF_8);
+    for (String line : text.lines().toList()) {
+      Matcher form = LINE.matcher(line);
+      assertThat(form.matches()).as(line).isTrue();
+      all.add(
+          new Exchange(
+              form.group(1).strip(),
+              HexFormat.of().parseHex(form.group(2).replace(" ", "")),
+              form.group(3).replace("\\n", "\n").replace("\\t", "\t")));
+    }
+    return all;
+  }
+
+  private static String sendRequest(DaemonMember member, byte[] request) throws IOException {
+    Path socket = dir.resolve(member.name() + ".old");
+    return new String(ControlCall.sendRaw(socket, request, TIMEOUT), StandardCharsets.ISO_8859_1);
+  }
+
+  /** A leader collects from its Pound, so what is written is written on a follower. */
+  private static DaemonMember targetMember(Exchange exchange) {
+    return exchange.command().startsWith("write") ? follower : leader;
+  }
+
+  @Test
+  void replayedLegacyRequestsGetTheCapturedResponses() throws IOException {
+    List<Exchange> captured = captured();
+    assertThat(captured).hasSize(14);
+    Exchange startRecent =
+        captured.stream().filter(e -> e.command().equals("start recent")).findFirst().orElseThrow();
+    for (Exchange exchange : captured) {
+      if (exchange.command().equals("show http")) {
+        importCapturedSession();
+      }
+      if (exchange.command().equals("write recent")) {
+        assertThat(sendRequest(leader, startRecent.request())).isEmpty();
+        cluster.awaitThat("everywhere", () -> follower.runCtl("write", "recent").exit() == 0);
+      }
+      assertThat(sendRequest(targetMember(exchange), exchange.request()))
+          .as(exchange.command())
+          .isEqualTo(exchange.answer());
+    }
+    assertThat(sendRequest(follower, HexFormat.of().parseHex("efab07060011"))).isEqualTo("backup");
+    assertThat(sendRequest(leader, HexFormat.of().parseHex("efab0709000c025431")))
+        .isEqualTo("table doesn't exist");
+
+    DaemonMember last = follower;
+    assertThat(sendRequest(last, HexFormat.of().parseHex("efab07060012"))).isEmpty();
+    cluster.awaitThat("it quits", () -> !last.isAlive());
+    assertThat(dir.resolve(last.name() + ".old")).doesNotExist();
+  }
+
+  private static void importCapturedSession() {
+    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      old.putSession("f1", 0, 0, 0, "alpha", BACKEND, 1795230000L);
+      leader.runCtl("import", old.hostAndPort()).assertSuccess();
+    }
+    cluster.awaitCount("http", "f1", 1);
+    cluster.awaitThat(
+        "the follower's Pound accepts the session",
+        () -> follower.runCtl("write", "http").exit() == 0);
+  }
+}

@@ -1,0 +1,205 @@
+package io.ssyncd.system.legacy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Runbook;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.system.standby.BackgroundImport;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.LegacyBackupSimulator;
+import io.ssyncd.testkit.LegacyMasterSimulator;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs every command of docs/migration/from-cpp-ssyncd.md on its host. Test doubles replace the C++
+ * daemon, systemd and keepalived. An unknown command fails the test.
+ */
+@Tag("share-8")
+@TestMethodOrder(MethodOrderer.MethodName.class)
+@ExtendWith(ShowsLogsOnFailure.class)
+class MigrationTest {
+  private static final int SESSIONS = 500;
+  private static final int LEGACY_BACKUP_PORT = 7779;
+
+  @TempDir Path dir;
+  private final Runbook runbook = Runbook.read("migration/from-cpp-ssyncd.md");
+  private final Map<String, Supplier<Integer>> simulatedCommands = new HashMap<>();
+  private DaemonCluster cluster;
+  private LegacyMasterSimulator old;
+  private BackgroundImport follow;
+  private LegacyBackupSimulator backup;
+  private String oldPort;
+
+  @BeforeEach
+  void startLegacyPair() {
+    List<Host> hosts = Host.onLoopback(3);
+    cluster =
+        ClusterSpec.in(dir)
+            .onHosts(hosts)
+            .farm("shop", "4x300")
+            .addMemberConfigLine(
+                "lb2",
+                "legacy { listen = \"%s:%d\", allow = [\"127.0.0.0/8\"] }"
+                    .formatted(hosts.get(1).address(), LEGACY_BACKUP_PORT))
+            .build()
+            .startPounds();
+    old = LegacyMasterSimulator.listenOn(hosts.get(0).address());
+    long now = System.currentTimeMillis() / 1000;
+    for (int i = 0; i < SESSIONS; i++) {
+      addLegacySession("client-" + i, now);
+    }
+    oldPort = "10.0.0.1:7777";
+    simulatedCommands.put("lb2 systemctl start ssyncd", () -> ensureStarted("lb2"));
+    simulatedCommands.put("lb3 systemctl start ssyncd", () -> ensureStarted("lb3"));
+    simulatedCommands.put("lb1 systemctl start ssyncd", () -> ensureStarted("lb1"));
+    simulatedCommands.put("lb1 systemctl stop keepalived", () -> 0);
+    simulatedCommands.put("lb1 systemctl start keepalived", () -> 0);
+    simulatedCommands.put("lb1 ssyncdctl count http", () -> 0);
+    simulatedCommands.put("lb1 ssyncdctl count recent", () -> 0);
+    simulatedCommands.put("lb1 ssyncdctl quit", this::stopLegacyDaemon);
+    simulatedCommands.put("lb1 ssyncd -d -B -a 10.0.0.2 -p 7779", this::startLegacyBackup);
+    simulatedCommands.put("lb1 ssyncdctl write http", () -> 0);
+    simulatedCommands.put("lb1 ssyncdctl write recent", () -> 0);
+    simulatedCommands.put("lb1 ssyncd -d -M -p 7777", () -> 0);
+    simulatedCommands.put("lb1 ssyncdctl start http shop", () -> 0);
+  }
+
+  @AfterEach
+  void end() {
+    if (follow != null) {
+      follow.close();
+    }
+    if (backup != null) {
+      backup.close();
+    }
+    old.close();
+    cluster.close();
+  }
+
+  private void addLegacySession(String key, long seconds) {
+    old.putSession("shop", 0, 0, Math.floorMod(key.hashCode(), 4), key, address(key), seconds);
+  }
+
+  private static String address(String key) {
+    return "10.1.1." + (1 + Math.floorMod(key.hashCode(), 4));
+  }
+
+  private int ensureStarted(String member) {
+    if (!cluster.member(member).isAlive()) {
+      cluster.start(member);
+    }
+    return 0;
+  }
+
+  private void stopImport() {
+    assertThat(follow.end()).contains("http shop: " + old.sessionCount());
+  }
+
+  private int stopLegacyDaemon() {
+    old.goOffline();
+    if (backup != null) {
+      backup.close();
+    }
+    return 0;
+  }
+
+  private int startLegacyBackup() {
+    backup = new LegacyBackupSimulator(cluster.member("lb2").host().address(), LEGACY_BACKUP_PORT);
+    return 0;
+  }
+
+  /** Runs all commands of a step. */
+  private void step(String name) {
+    assertThat(runbook.steps()).contains(name);
+    for (Runbook.Line line : runbook.commands(name)) {
+      run(line);
+    }
+  }
+
+  private void run(Runbook.Line line) {
+    DaemonMember member = cluster.member(line.host());
+    String command = line.command();
+    Supplier<Integer> simulated = simulatedCommands.get(line.host() + " " + command);
+    if (simulated != null) {
+      assertThat(simulated.get()).as(command).isZero();
+    } else if (command.startsWith("ssyncd --check")) {
+      ExternalCommand.run(
+              List.of(
+                  Distribution.currentBuild().ssyncd().toString(),
+                  "--check",
+                  "--config",
+                  member.config().toString()))
+          .assertSuccess();
+    } else if (command.endsWith("--follow")) {
+      assertThat(command).isEqualTo("ssyncdctl import " + oldPort + " --follow");
+      follow = BackgroundImport.start(member, old.hostAndPort());
+      cluster.awaitSessions("shop", old.sessionCount());
+    } else if (command.startsWith("ssyncdctl ")) {
+      String[] words = command.substring("ssyncdctl ".length()).split(" ", -1);
+      cluster.awaitThat(line + " succeeds", () -> isAcceptableExit(member.runCtl(words), words[0]));
+    } else {
+      throw new AssertionError("the runbook has a command that nobody tries: " + line);
+    }
+  }
+
+  /** Others than lb1 are to be well: {@code members} and {@code status} say so in their text. */
+  private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
+    return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
+  }
+
+  @Test
+  void migratesLegacyPairToThreeMembersWithoutLosingSessions() {
+    step("1. Start the new cluster beside the legacy pair");
+    cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
+    step("2. Import from the legacy master");
+    step("3. Compare");
+    assertThat(cluster.member("lb2").runCtl("count", "http").assertSuccess().out())
+        .isEqualTo("farm:  shop\n" + old.sessionCount() + "\n\n");
+    step("4. Write the sessions to Pound and the kernel");
+    long now = System.currentTimeMillis() / 1000;
+    for (int i = 0; i < 20; i++) {
+      addLegacySession("late-" + i, now);
+    }
+    cluster.awaitSessions("shop", SESSIONS + 20);
+    step("5. Move the VIP");
+    assertThat(cluster.member("lb2").pound("shop").sessions()).hasSize(SESSIONS + 20);
+    stopImport();
+    step("6. Turn lb1 into a member");
+    cluster.awaitSessions("shop", SESSIONS + 20);
+    assertThat(cluster.running()).hasSize(3);
+  }
+
+  @Test
+  void rollbackCopiesAllSessionsToTheLegacyDaemon() {
+    step("1. Start the new cluster beside the legacy pair");
+    cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
+    step("2. Import from the legacy master");
+    step("4. Write the sessions to Pound and the kernel");
+    step("5. Move the VIP");
+    cluster.member("lb2").pound("shop").generateTraffic("since-", 30);
+    cluster.awaitSessions("shop", SESSIONS + 30);
+    stopImport();
+    List<Runbook.Line> back = runbook.commands("7. Roll back");
+    back.subList(0, 2).forEach(this::run);
+    cluster.awaitThat(
+        "the old daemon has all of it", () -> backup.sessions().size() == SESSIONS + 30);
+    back.subList(2, back.size()).forEach(this::run);
+  }
+}

@@ -1,0 +1,97 @@
+package io.ssyncd.system.legacy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.Host;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A pair that flags start, over loopback, and starts that fail. */
+@Tag("long")
+class PairTest {
+  @TempDir Path dir;
+
+  /** The backup is started first, as at a boot it may be; both are restarted for an update. */
+  @Test
+  void pairFormsWhenBackupStartsFirstAndSurvivesMasterRestart() throws Exception {
+    List<Host> hosts = Host.onLoopback(2);
+    String a = hosts.get(0).address();
+    String b = hosts.get(1).address();
+    try (PairHost master = PairHost.onLocalMachine(dir.resolve("a"));
+        PairHost backup = PairHost.onLocalMachine(dir.resolve("b"))) {
+      ExternalCommand.Result early = backup.start("--backup", "-a", a, "--bind", b).assertSuccess();
+      assertThat(early.err()).contains("master at " + a + ":7777");
+      assertThat(backup.ctl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(backup.ctl("write", "http").exit()).isEqualTo(75);
+      assertThat(backup.ctl("status").exit()).isEqualTo(2);
+      assertThat(backup.run("pgrep", "-x", "ssyncd").assertSuccess().out().lines())
+          .contains(Long.toString(backup.pid()));
+
+      assertThat(master.start("--master", "--bind", a).assertSuccess().err())
+          .contains("plain text");
+
+      backup.await("two voters", () -> backup.voters() == 2 && leaderName(backup).isPresent());
+      String cluster = clusterId(backup);
+      ExternalCommand.Result second = master.start("--master", "--bind", a);
+      assertThat(second.exit()).isEqualTo(75);
+      assertThat(second.err()).contains("data directory", "in use");
+
+      // For an update a master is started as a backup of its backup: the cluster stays the same.
+      master.ctl("quit").assertSuccess();
+      master.start("-B", "-a", b).assertSuccess();
+      master.await("both again", () -> master.voters() == 2 && leaderName(master).isPresent());
+      master.ctl("switch", "master").assertSuccess();
+      assertThat(master.ctl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+      assertThat(clusterId(master)).isEqualTo(cluster);
+      assertThat(backup.ctl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+    }
+  }
+
+  private static java.util.Optional<String> leaderName(PairHost host) {
+    return host.status().map(s -> s.path("leader").asText("")).filter(name -> !name.isEmpty());
+  }
+
+  private static String clusterId(PairHost host) {
+    return host.status().orElseThrow().path("cluster").asText();
+  }
+
+  @Test
+  void ssyncdctlWaitsForDaemonStartupAndLeaderElection() throws Exception {
+    try (PairHost host = PairHost.onLocalMachine(dir.resolve("a"))) {
+      String start =
+          "ssyncd -M --bind %s --data-dir %s >/dev/null 2>&1 & ssyncdctl show mode"
+              .formatted(Host.onLoopback(1).get(0).address(), host.data());
+      assertThat(host.run("sh", "-c", start).assertSuccess().out()).isEqualTo("master\n");
+    }
+  }
+
+  @Test
+  void failedStartPrintsTheReasonInForegroundAndBackgroundMode() throws Exception {
+    PairHost host = PairHost.onLocalMachine(dir.resolve("a"));
+    ExternalCommand.Result keyless = host.start("-M", "-p", "9999");
+    assertThat(keyless.exit()).isEqualTo(78);
+    assertThat(keyless.err()).contains("--key-file").contains("--insecure");
+
+    ExternalCommand.Result usage =
+        ExternalCommand.run(List.of(Distribution.currentBuild().ssyncd().toString(), "-p", "9999"));
+    assertThat(usage.exit()).isEqualTo(64);
+    assertThat(usage.err()).contains("-p", "(-M or -B)");
+
+    Path absent = dir.resolve("absent.conf");
+    ExternalCommand.Result file = host.run("ssyncd", "-d", "--config", absent.toString());
+    assertThat(file.exit()).isEqualTo(78);
+    assertThat(file.err()).contains(absent.toString());
+    Files.createDirectories(dir.resolve("a/run/s.sock"));
+    ExternalCommand.Result directory =
+        host.start("-M", "--bind", Host.onLoopback(1).get(0).address());
+    assertThat(directory.exit()).isEqualTo(78);
+    assertThat(directory.err()).contains("is a directory");
+    assertThat(host.output()).contains("is a directory");
+  }
+}

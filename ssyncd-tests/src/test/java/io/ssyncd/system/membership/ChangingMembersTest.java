@@ -1,0 +1,213 @@
+package io.ssyncd.system.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Members come, go and are replaced while the cluster works. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class ChangingMembersTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final String[] FIRST = {"lb1", "lb2", "lb3"};
+
+  @TempDir Path dir;
+
+  /** Four hosts; the files of the first three name those three. */
+  private ClusterSpec three() {
+    ClusterSpec spec =
+        ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("f1", Farms.ONE_SERVICE);
+    for (String name : FIRST) {
+      spec.configuredMembersOf(name, FIRST);
+    }
+    return spec.configuredMembersOf("lb4", "lb4", "lb2");
+  }
+
+  private static Optional<JsonNode> warning(DaemonMember member, String code) {
+    return member
+        .status()
+        .flatMap(
+            status ->
+                StreamSupport.stream(status.path("warnings").spliterator(), false)
+                    .filter(one -> one.path("code").asText().equals(code))
+                    .findFirst());
+  }
+
+  private static List<String> voters(DaemonMember asked) {
+    return asked
+        .status()
+        .map(
+            status ->
+                StreamSupport.stream(status.path("members").spliterator(), false)
+                    .filter(one -> one.path("voter").asBoolean())
+                    .map(one -> one.path("name").asText())
+                    .toList())
+        .orElse(List.of());
+  }
+
+  @Test
+  void newMemberIsRejectedUntilAddedThenCatchesUpDespiteStaleConfig() throws IOException {
+    try (DaemonCluster cluster = three().build()) {
+      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      leader.pound("f1").generateTraffic("client-", 1000);
+      cluster.awaitSessions("f1", 1000);
+      DaemonMember fourth = cluster.member("lb4").start();
+      String text =
+          cluster
+              .await("lb4 says that it is no member", () -> warning(fourth, "not-a-member"))
+              .path("text")
+              .asText();
+      assertThat(text).contains("ssyncdctl member add lb4 " + fourth.address());
+      assertThat(fourth.hasWarning("no-quorum")).as("advice to bring members back").isFalse();
+      assertNonMemberIsLoggedAndIgnored(cluster, leader, fourth);
+      assertThat(fourth.runCtl("status").exit()).isEqualTo(2);
+      assertThat(fourth.runCtl("member", "add", "lb4", fourth.address()).exit()).isEqualTo(75);
+
+      DaemonMember asked = cluster.member("lb1");
+      asked.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
+
+      cluster.awaitSessions("f1", 1000);
+      for (DaemonMember member : cluster.members()) {
+        cluster.awaitThat(
+            member.name() + " knows four voters",
+            () -> voters(member).equals(List.of("lb1", "lb2", "lb3", "lb4")));
+      }
+      assertThat(fourth.hasWarning("not-a-member")).isFalse();
+      assertThat(warning(asked, "members-differ").orElseThrow().path("text").asText())
+          .contains("lb4 at " + fourth.address() + " is missing");
+      assertThat(warning(fourth, "members-differ").orElseThrow().path("text").asText())
+          .contains("lb1")
+          .contains("lb3");
+      assertMemberListFits80Columns(asked);
+
+      asked.kill();
+      asked.start();
+      cluster.awaitSessions("f1", 1000);
+      assertThat(voters(asked)).containsExactly("lb1", "lb2", "lb3", "lb4");
+      assertThat(asked.hasWarning("members-differ")).isTrue();
+    }
+  }
+
+  /** Until it is taken in it is a stranger with the name of the cluster. */
+  private static void assertNonMemberIsLoggedAndIgnored(
+      DaemonCluster cluster, DaemonMember leader, DaemonMember stranger) {
+    final String term = leader.status().orElseThrow().path("term").asText();
+    cluster.awaitThat(
+        "the member that it knows names it",
+        () ->
+            cluster
+                .member("lb2")
+                .output()
+                .contains(stranger.host().address() + " is not a member's address"));
+    assertThat(voters(leader)).containsExactly(FIRST);
+    assertThat(stranger.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
+        .isZero();
+    assertThat(leader.status().orElseThrow().path("term").asText()).isEqualTo(term);
+  }
+
+  private static void assertMemberListFits80Columns(DaemonMember asked) throws IOException {
+    String table = asked.runCtl("members").assertSuccess().out();
+    assertThat(table.lines()).hasSize(5).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
+    assertThat(table).contains("MEMBER").contains("leader").contains("lb4");
+    JsonNode members = JSON.readTree(asked.runCtl("-o", "json", "members").assertSuccess().out());
+    assertThat(members.path("version").asInt()).isEqualTo(1);
+    assertThat(members.path("members")).hasSize(4);
+  }
+
+  @Test
+  void replacingAMemberUnderLoadLosesNoAcknowledgedSessions() {
+    try (DaemonCluster cluster = three().build()) {
+      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      leader.pound("f1").generateTraffic("before-", 500);
+      cluster.awaitSessions("f1", 500);
+      DaemonMember dead = cluster.followers().get(0);
+      dead.kill();
+      leader.pound("f1").generateTraffic("dead-", 500);
+      leader.runCtl("member", "remove", dead.name()).assertSuccess();
+      leader.pound("f1").generateTraffic("removed-", 500);
+      dead.deleteDataDirectory();
+      leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
+      dead.start();
+      leader.pound("f1").generateTraffic("added-", 500);
+      cluster.awaitSessions("f1", 2000);
+      cluster.awaitThat(
+          "it votes again", () -> voters(leader).equals(List.of("lb1", "lb2", "lb3")));
+      cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exit() == 0);
+      // And its vote counts: with it alone beside the leader there is a majority.
+      cluster.followers().stream().filter(one -> !one.equals(dead)).forEach(DaemonMember::kill);
+      leader.pound("f1").generateTraffic("with-it-", 100);
+      cluster.awaitSessions("f1", 2100);
+    }
+  }
+
+  @Test
+  void removesRunningLeaderAndRejectsInvalidMembershipChanges() {
+    try (DaemonCluster cluster = three().build()) {
+      DaemonMember old = cluster.startPounds().start(FIRST).awaitLeader();
+      old.pound("f1").generateTraffic("client-", 300);
+      cluster.awaitSessions("f1", 300);
+      DaemonMember asked = cluster.followers().get(0);
+      assertInvalidUsageIsRejected(asked, cluster.member("lb4"));
+
+      asked.runCtl("member", "remove", old.name()).assertSuccess();
+
+      cluster.awaitThat(
+          "the removed daemon says so",
+          () ->
+              old.hasWarning("not-a-member")
+                  && old.runCtl("show", "mode").out().equals("backup\n"));
+      assertThat(old.isAlive()).isTrue();
+      assertThat(old.hasWarning("no-quorum")).isFalse();
+      cluster.awaitThat(
+          "another leads and has two members",
+          () ->
+              voters(asked).size() == 2
+                  && asked
+                      .status()
+                      .filter(s -> s.path("quorum").asBoolean())
+                      .filter(s -> !s.path("leader").asText().equals(old.name()))
+                      .isPresent());
+      final String term = asked.status().orElseThrow().path("term").asText();
+      old.kill();
+      DaemonMember heir = cluster.awaitLeader();
+      heir.pound("f1").generateTraffic("after-", 100);
+      cluster.awaitSessions("f1", 400);
+      assertThat(asked.status().orElseThrow().path("term").asText()).isEqualTo(term);
+      assertThat(heir.hasWarning("two-nodes")).isTrue();
+
+      DaemonMember follower = cluster.followers().get(0);
+      follower.kill();
+      ExternalCommand.Result refused = heir.runCtl("member", "remove", follower.name());
+      assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
+      assertThat(cluster.member("lb4").runCtl("members").exit()).isEqualTo(69);
+    }
+  }
+
+  private static void assertInvalidUsageIsRejected(DaemonMember asked, DaemonMember unknown) {
+    assertThat(asked.runCtl("member").exit()).isEqualTo(64);
+    assertThat(asked.runCtl("member", "add", "lb4").exit()).isEqualTo(64);
+    assertThat(asked.runCtl("member", "add", "lb4", "nowhere").exit()).isEqualTo(64);
+    ExternalCommand.Result none = asked.runCtl("member", "remove", unknown.name());
+    assertThat(none.exit()).isEqualTo(64);
+    assertThat(none.err()).contains("lb4", "not a member");
+    ExternalCommand.Result taken = asked.runCtl("member", "add", "lb4", asked.address());
+    assertThat(taken.exit()).isEqualTo(64);
+    assertThat(taken.err()).contains("the address of " + asked.name());
+  }
+}

@@ -1,0 +1,184 @@
+package io.ssyncd.system.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A firewall blocks the cluster port in one direction. Real daemons, real nftables rules. */
+@ExtendWith(ShowsLogsOnFailure.class)
+class OneWayFaultTest {
+  private static final Logger log = LoggerFactory.getLogger(OneWayFaultTest.class);
+
+  /** Long enough for a follower that hears no leader to try at least two elections. */
+  private static final Duration OBSERVATION = Duration.ofSeconds(3);
+
+  @TempDir Path dir;
+  private BalancerNetwork network;
+  private DaemonCluster cluster;
+  private DaemonMember leader;
+  private DaemonMember follower;
+  private DaemonMember other;
+  private String port;
+  private long term;
+
+  @BeforeEach
+  void start() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    network = BalancerNetwork.of(3);
+    cluster = ClusterSpec.in(dir).onHosts(network.hosts()).defaultElectionTimeout().build();
+    cluster.start().awaitLeader();
+    awaitRecovery();
+    recordRoles();
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (cluster != null) {
+      cluster.close();
+    }
+    if (network != null) {
+      network.close();
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void followerWithBlockedInboundPortWarnsAndDoesNotDeposeTheLeader() throws Exception {
+    block(follower, "input", "tcp dport " + port + " drop");
+
+    assertLeaderStays();
+    cluster.awaitThat("the warning", () -> follower.hasWarning("inbound-blocked"));
+    assertThat(warnings(follower))
+        .contains(leader.name(), other.name(), "cannot connect to this host on port " + port)
+        .doesNotContain("disks");
+    assertThat(warnings(leader)).contains("blocks port " + port + " in one direction");
+    assertThat(leader.hasWarning("inbound-blocked")).isFalse();
+
+    unblock(follower);
+    assertThat(term(leader)).isEqualTo(term);
+  }
+
+  @Test
+  @Tag("share-7")
+  void clusterHasALeaderUnderEveryOneWayFirewallFault() throws Exception {
+    String toPort = "tcp dport " + port;
+    String fromLeader = "ip saddr " + leader.host().address();
+    assertLeaderSurvivesRule(follower, "input", toPort + " reject with tcp reset");
+    assertLeaderSurvivesRule(follower, "input", toPort + " reject");
+    assertLeaderSurvivesRule(follower, "output", toPort + " drop");
+    assertLeaderSurvivesRule(follower, "output", toPort + " reject");
+    assertLeaderSurvivesRule(follower, "input", fromLeader + " " + toPort + " drop");
+    assertLeaderSurvivesRule(follower, "input", fromLeader + " drop");
+    assertLeaderSurvivesRule(follower, "input", toPort + " tcp flags & (syn|ack) == syn drop");
+    assertLeaderSurvivesRule(leader, "input", toPort + " drop");
+
+    // The leader notices nothing of this fault, but there would be no quorum without it.
+    block(follower, "input", "ip saddr " + other.host().address() + " " + toPort + " drop");
+    long since = System.nanoTime();
+    cluster.awaitThat("a follower sees the fault", () -> !reachesAll(other));
+    log.info("a fault between followers showed after {} ms", (System.nanoTime() - since) / 1000000);
+    cluster.awaitThat("the warning", () -> follower.hasWarning("inbound-blocked"));
+    assertThat(warnings(follower)).contains(other.name() + " cannot connect to this host");
+    unblock(follower);
+    assertThat(term(leader)).isEqualTo(term);
+
+    DaemonMember mute = leader;
+    block(mute, "output", toPort + " drop");
+    cluster.awaitThat("another member leads", () -> leads(follower) || leads(other));
+    cluster.awaitThat("the old leader follows", () -> term(mute) > term && !leads(mute));
+    recordRoles();
+    assertLeaderStays();
+    unblock(mute);
+    assertThat(term(leader)).isEqualTo(term);
+  }
+
+  private void assertLeaderSurvivesRule(DaemonMember member, String hook, String rule)
+      throws Exception {
+    block(member, hook, rule);
+    assertLeaderStays();
+    unblock(member);
+    assertThat(term(leader)).as("the term after %s %s", hook, rule).isEqualTo(term);
+  }
+
+  private void recordRoles() {
+    leader = cluster.members().stream().filter(OneWayFaultTest::leads).findFirst().orElseThrow();
+    List<DaemonMember> followers = new ArrayList<>(cluster.members());
+    followers.remove(leader);
+    follower = followers.get(0);
+    other = followers.get(1);
+    port = leader.address().substring(leader.address().lastIndexOf(':') + 1);
+    term = term(leader);
+  }
+
+  private void block(DaemonMember member, String hook, String rule) throws Exception {
+    log.info("{} gets the {} rule: {}", member.name(), hook, rule);
+    String table = "table ip fault { chain rules { type filter hook %s priority 0; %s; }; }";
+    network.of(member).run("nft", table.formatted(hook, rule));
+  }
+
+  private void unblock(DaemonMember member) throws Exception {
+    network.of(member).run("nft", "delete table ip fault");
+    awaitRecovery();
+  }
+
+  private void awaitRecovery() {
+    for (DaemonMember member : cluster.members()) {
+      cluster.awaitThat(
+          member.name() + " has a quorum and no network warning",
+          () -> hasQuorum(member) && reachesAll(member) && !member.hasWarning("inbound-blocked"));
+    }
+  }
+
+  private void assertLeaderStays() {
+    await()
+        .during(OBSERVATION)
+        .atMost(DaemonCluster.TIMEOUT)
+        .failFast("the leader was deposed", () -> term(leader) != term)
+        .until(() -> leads(leader));
+  }
+
+  private static boolean leads(DaemonMember member) {
+    return hasQuorum(member) && status(member).path("role").asText().equals("leader");
+  }
+
+  private static boolean hasQuorum(DaemonMember member) {
+    return member.status().filter(status -> status.path("quorum").asBoolean()).isPresent();
+  }
+
+  private static boolean reachesAll(DaemonMember member) {
+    return status(member).path("members").findValues("reachable").stream()
+        .allMatch(JsonNode::asBoolean);
+  }
+
+  private static long term(DaemonMember member) {
+    return status(member).required("term").asLong();
+  }
+
+  private static String warnings(DaemonMember member) {
+    return status(member).path("warnings").toString();
+  }
+
+  private static JsonNode status(DaemonMember member) {
+    return member.status().orElseThrow();
+  }
+}

@@ -1,0 +1,155 @@
+package io.ssyncd.system.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.RecoveryAssertions;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.SteadyClientTraffic;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Cables and packets between balancers in network namespaces are lost while clients come. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class PartitionTest {
+  private static final Logger log = LoggerFactory.getLogger(PartitionTest.class);
+  private static final int CLIENTS_PER_SECOND = 100;
+  private static final int SOME = 50;
+
+  @TempDir static Path dir;
+  private static final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+  private static BalancerNetwork network;
+  private static DaemonCluster cluster;
+  private static SteadyClientTraffic clients;
+  private DaemonMember leader;
+  private List<DaemonMember> followers;
+
+  @BeforeAll
+  static void start() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    network = BalancerNetwork.of(3);
+    cluster =
+        ClusterSpec.in(dir)
+            .onHosts(network.hosts())
+            .defaultElectionTimeout()
+            .farm("f1", Farms.LASTING)
+            .build();
+    clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
+    cluster.startPounds().start().awaitLeader();
+    acknowledged.watch(cluster);
+  }
+
+  /** Each test leaves the cluster healed. */
+  @BeforeEach
+  void startTraffic() {
+    leader = cluster.awaitLeader();
+    followers = cluster.followers();
+    clients.start();
+    awaitAcknowledged(leader);
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    acknowledged.close();
+    if (cluster != null) {
+      cluster.close();
+    }
+    if (network != null) {
+      network.close();
+    }
+  }
+
+  /** Waits until so many more of a member's clients are acknowledged. */
+  private void awaitAcknowledged(DaemonMember member) {
+    long before = acknowledged.count(clients.keyPrefix(member));
+    cluster.awaitThat(
+        SOME + " more clients of " + member.name() + " acknowledged",
+        () -> acknowledged.count(clients.keyPrefix(member)) >= before + SOME);
+  }
+
+  private DaemonMember awaitSuccessor() {
+    return cluster.await(
+        "clients of another leader acknowledged",
+        () ->
+            followers.stream()
+                .filter(one -> ingests(one) && acknowledged.count(clients.keyPrefix(one)) >= SOME)
+                .findFirst());
+  }
+
+  private static boolean ingests(DaemonMember member) {
+    return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
+  }
+
+  @Test
+  void isolatedLeaderStopsIngestingAndReportsNoQuorum() throws Exception {
+    long cut = System.nanoTime();
+    network.isolate(leader);
+    cluster.awaitThat("the leader does not ingest any more", () -> !ingests(leader));
+    log.info(
+        "cut off, the leader stopped ingesting after {} ms; the election time-out is 500 ms",
+        (System.nanoTime() - cut) / 1_000_000);
+    cluster.awaitThat("it says that it has no quorum", () -> leader.runCtl("status").exit() == 2);
+    clients.stop(leader);
+    leader.pound("f1").generateTraffic("alone-", SOME);
+    DaemonMember successor = awaitSuccessor();
+    assertThat(acknowledged.count("alone-")).isZero();
+
+    network.reconnect(leader);
+
+    cluster.awaitThat("its sessions are merged", () -> acknowledged.count("alone-") == SOME);
+    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(successor);
+  }
+
+  @Test
+  void replicationContinuesWhenOneFollowersPacketsAreDropped() throws Exception {
+    network.dropPackets(followers.get(0), leader);
+    cluster.awaitThat("the leader misses it", () -> leader.runCtl("status").exit() == 1);
+    awaitAcknowledged(leader);
+    network.stopDroppingPackets(followers.get(0), leader);
+    RecoveryAssertions.check(cluster, acknowledged, clients);
+  }
+
+  @Test
+  void leaderIsReplacedWhenItsOutgoingPacketsAreDropped() throws Exception {
+    for (DaemonMember follower : followers) {
+      network.dropPackets(leader, follower);
+    }
+    awaitSuccessor();
+    cluster.awaitThat("the mute leader does not ingest any more", () -> !ingests(leader));
+    for (DaemonMember follower : followers) {
+      network.stopDroppingPackets(leader, follower);
+    }
+    RecoveryAssertions.check(cluster, acknowledged, clients);
+  }
+
+  @Test
+  void flappingLeaderLinkLosesNoAcknowledgedSession() throws Exception {
+    network.flapLink(leader, 6, Duration.ofMillis(300));
+    RecoveryAssertions.check(cluster, acknowledged, clients);
+  }
+
+  @Test
+  void flappingFollowerLinkLosesNoAcknowledgedSession() throws Exception {
+    network.flapLink(followers.get(0), 6, Duration.ofMillis(300));
+    awaitAcknowledged(cluster.awaitLeader());
+    RecoveryAssertions.check(cluster, acknowledged, clients);
+  }
+}

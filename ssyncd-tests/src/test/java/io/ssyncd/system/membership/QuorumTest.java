@@ -1,0 +1,66 @@
+package io.ssyncd.system.membership;
+
+import static java.util.concurrent.CompletableFuture.supplyAsync;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The exit codes of {@code status}, and what the last survivor can still do. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class QuorumTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @TempDir Path dir;
+
+  @Test
+  void statusReportsQuorumLossAndSurvivorWritesLastKnownSessions() throws IOException {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", 100);
+      cluster.awaitSessions("f1", 100);
+      List<String> sessions = leader.pound("f1").sessions();
+      DaemonMember survivor = cluster.followers().get(0);
+      DaemonMember other = cluster.followers().get(1);
+      cluster.awaitThat("status says healthy", () -> survivor.runCtl("status").exit() == 0);
+
+      other.kill();
+      cluster.awaitThat("status says degraded", () -> survivor.runCtl("status").exit() == 1);
+      leader.kill();
+      cluster.awaitThat("status says no quorum", () -> survivor.runCtl("status").exit() == 2);
+      assertThat(survivor.runCtl("health").exit()).isEqualTo(2);
+
+      // Each waits for a majority for as long as it may; so all at once.
+      var refused = supplyAsync(() -> survivor.runCtl("-o", "json", "write", "http"));
+      var cleared = supplyAsync(() -> survivor.runCtl("clear", "http"));
+      ExternalCommand.Result alone = survivor.runCtl("switch", "master");
+      assertThat(refused.join().exit()).isEqualTo(75);
+      assertThat(JSON.readTree(refused.join().out()).path("result").asText())
+          .isEqualTo("unavailable");
+      assertThat(cleared.join().exit()).isEqualTo(75);
+      assertThat(alone.exit()).isEqualTo(75);
+      assertThat(alone.err()).contains("did not become leader").doesNotContain("Exception");
+
+      JsonNode written =
+          JSON.readTree(
+              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().out());
+      assertThat(written.path("lastKnown").asBoolean()).isTrue();
+      assertThat(written.path("stateAgeMs").asLong()).isPositive();
+      assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);
+    }
+  }
+}

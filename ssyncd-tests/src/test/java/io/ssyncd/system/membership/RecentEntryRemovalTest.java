@@ -1,0 +1,199 @@
+package io.ssyncd.system.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.FarmStatusJson;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Who is taken out of a kernel table stays out, on all members, though nobody is left in it: the
+ * unban of fail2ban, and port knocking.
+ */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class RecentEntryRemovalTest {
+  private static final String CLIENT = "198.51.100.7";
+  private static final Logger log = LoggerFactory.getLogger(RecentEntryRemovalTest.class);
+
+  @TempDir static Path dir;
+  private static BalancerNetwork network;
+  private static DaemonCluster cluster;
+  private DaemonMember leader;
+
+  @BeforeAll
+  static void start() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    network = BalancerNetwork.of(3);
+    for (NetworkNamespace balancer : network.namespaces()) {
+      balancer.addAddress(CLIENT);
+      rule(balancer, "-p tcp --dport 8001 -m recent --update --seconds 3600 --name BANNED -j DROP");
+      rule(balancer, "-p udp --dport 4107 -m recent --set --name OPEN -j DROP");
+      rule(balancer, "-p udp --dport 4108 -m recent --remove --name OPEN -j DROP");
+      rule(balancer, "-p tcp --dport 2222 -m recent --rcheck --seconds 3600 --name OPEN -j ACCEPT");
+      rule(balancer, "-p tcp --dport 2222 -j DROP");
+    }
+    cluster =
+        ClusterSpec.in(dir)
+            .onHosts(network.hosts())
+            .enableRecent()
+            .addConfigLine("recent.materialise = continuous")
+            .addConfigLine("recent.materialise-interval = 100 ms")
+            .addConfigLine("follower.cpu-percent = 30")
+            .build();
+  }
+
+  private static void rule(NetworkNamespace balancer, String rule) throws Exception {
+    balancer.run("bash", "-c", "iptables-legacy -w -A INPUT " + rule);
+  }
+
+  @BeforeEach
+  void startAllMembers() {
+    leader = cluster.start().awaitLeader();
+    cluster.awaitConvergence();
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    if (cluster != null) {
+      cluster.close();
+    }
+    if (network != null) {
+      network.close();
+    }
+  }
+
+  @Test
+  void unbannedClientStaysUnbannedOnAllMembers() throws Exception {
+    assertUnbanPersists(Duration.ofSeconds(1));
+  }
+
+  @Test
+  void portClosedByPortKnockingStaysClosedOnAllMembers() throws Exception {
+    assertClosedPortPersists(Duration.ofSeconds(1));
+  }
+
+  @Test
+  @Tag("share-8")
+  void unbanAndClosedPortPersistForOneMinute() throws Exception {
+    assertUnbanPersists(Duration.ofMinutes(1));
+    assertClosedPortPersists(Duration.ofMinutes(1));
+  }
+
+  private void assertUnbanPersists(Duration time) throws Exception {
+    assertThat(isDropped(leader, 8001)).isFalse();
+    command(leader, "+" + CLIENT);
+    awaitEverywhere("BANNED", true);
+    assertThat(isDropped(leader, 8001)).isTrue();
+
+    command(leader, "-" + CLIENT);
+
+    assertClientStaysAbsent("BANNED", time);
+    for (DaemonMember member : cluster.members()) {
+      assertThat(isDropped(member, 8001)).as("on %s", member.name()).isFalse();
+    }
+  }
+
+  private void assertClosedPortPersists(Duration time) throws Exception {
+    knock(4107);
+    awaitEverywhere("OPEN", true);
+    assertThat(isDropped(leader, 2222)).isFalse();
+
+    knock(4108);
+
+    assertClientStaysAbsent("OPEN", time);
+    for (DaemonMember member : cluster.members()) {
+      assertThat(isDropped(member, 2222)).as("on %s", member.name()).isTrue();
+    }
+  }
+
+  /** Its kernel still holds the row, and its daemon knows nothing of it but what the log says. */
+  @Test
+  void returningLeaderDoesNotRestoreBanRemovedWhileItWasDown() throws Exception {
+    command(leader, "+" + CLIENT);
+    awaitEverywhere("BANNED", true);
+    leader.kill();
+    DaemonMember successor = cluster.awaitLeader();
+    command(successor, "-" + CLIENT);
+    cluster.awaitCount("recent", "BANNED", 0);
+    assertThat(containsClient(leader, "BANNED")).isTrue();
+
+    leader.start();
+    cluster.awaitConvergence();
+    leader.runCtl("switch", "master").assertSuccess();
+    cluster.awaitThat(
+        "it collects", () -> FarmStatusJson.of(leader, "*").path("ingesting").asBoolean());
+
+    assertClientStaysAbsent("BANNED", Duration.ofSeconds(1));
+  }
+
+  private void assertClientStaysAbsent(String table, Duration time) {
+    long began = System.nanoTime();
+    awaitEverywhere(table, false);
+    log.info("out of {} on all members after {} ms", table, (System.nanoTime() - began) / 1000000);
+    await()
+        .during(time)
+        .atMost(time.plus(DaemonCluster.TIMEOUT))
+        .failFast(
+            "it came back",
+            () -> cluster.members().stream().anyMatch(member -> containsClient(member, table)))
+        .until(() -> true);
+    cluster.awaitCount("recent", table, 0);
+  }
+
+  private void awaitEverywhere(String table, boolean there) {
+    cluster.awaitThat(
+        CLIENT + (there ? " in " : " out of ") + table,
+        () ->
+            cluster.members().stream().allMatch(member -> containsClient(member, table) == there));
+  }
+
+  private static boolean containsClient(DaemonMember member, String table) {
+    try {
+      Path rows = network.of(member).recentTablesDirectory().resolve(table);
+      return Files.readString(rows).contains("src=" + CLIENT + " ");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static void command(DaemonMember member, String command) throws IOException {
+    Files.writeString(network.of(member).recentTablesDirectory().resolve("BANNED"), command + "\n");
+  }
+
+  private void knock(int port) throws Exception {
+    network.of(leader).run("bash", "-c", "echo > /dev/udp/" + CLIENT + "/" + port);
+  }
+
+  /** Nobody listens there: who is let in is refused at once, who is not waits. */
+  private static boolean isDropped(DaemonMember member, int port) throws Exception {
+    String answer =
+        network
+            .of(member)
+            .run(
+                "bash",
+                "-c",
+                "timeout 1 bash -c '>/dev/tcp/" + CLIENT + "/" + port + "' 2>&1; echo ended $?");
+    return answer.endsWith("ended 124");
+  }
+}

@@ -1,0 +1,83 @@
+package io.ssyncd.system.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Two balancers, alone or with a witness. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class SmallClustersTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @TempDir Path dir;
+
+  @Test
+  void survivorOfTwoMemberClusterCountsAndWritesLastKnownSessions() throws IOException {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir).members("lb1", "lb2").farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      assertThat(leader.hasWarning("two-nodes")).isTrue();
+      leader.pound("f1").generateTraffic("client-", 100);
+      cluster.awaitSessions("f1", 100);
+      final List<String> sessions = leader.pound("f1").sessions();
+      cluster.awaitThat("two nodes are healthy", () -> leader.runCtl("status").exit() == 0);
+      DaemonMember survivor = cluster.followers().get(0);
+      leader.kill();
+      cluster.awaitThat("no quorum", () -> survivor.runCtl("status").exit() == 2);
+
+      assertThat(survivor.runCtl("count", "http").assertSuccess().out()).contains("100");
+      assertThat(survivor.runCtl("write", "http").exit()).isEqualTo(75);
+      JsonNode written =
+          JSON.readTree(
+              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().out());
+      assertThat(written.path("lastKnown").asBoolean()).isTrue();
+      assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);
+      leader.start();
+      cluster.awaitSessions("f1", 100);
+    }
+  }
+
+  @Test
+  void witnessIsReportedAsWitnessAndDoesNotBecomeLeader() throws IOException {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir)
+            .members("lb1", "lb2", "w1")
+            .witness("w1")
+            .farm("f1", Farms.ONE_SERVICE)
+            .build()) {
+      cluster.member("lb1").pound("f1").start();
+      cluster.member("lb2").pound("f1").start();
+      DaemonMember leader = cluster.start().awaitLeader();
+      DaemonMember witness = cluster.member("w1");
+      assertThat(leader).isNotSameAs(witness);
+      assertThat(witness.status().orElseThrow().path("role").asText()).isEqualTo("witness");
+      assertThat(witness.runCtl("show", "mode").out()).isEqualTo("backup\n");
+      JsonNode members =
+          JSON.readTree(leader.runCtl("-o", "json", "members").assertSuccess().out());
+      assertThat(members.path("members").path(2).path("witness").asBoolean()).isTrue();
+      assertThat(witness.runCtl("switch", "backup").exit()).isZero();
+      leader.pound("f1").generateTraffic("client-", 50);
+      cluster.awaitSessions("f1", 50);
+
+      leader.kill();
+      DaemonMember successor = cluster.awaitLeader();
+      assertThat(successor).isNotSameAs(witness);
+      assertThat(successor.hasWarning("two-nodes")).isFalse();
+      cluster.awaitSessions("f1", 50);
+    }
+  }
+}

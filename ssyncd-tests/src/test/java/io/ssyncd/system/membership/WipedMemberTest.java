@@ -1,0 +1,134 @@
+package io.ssyncd.system.membership;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A member whose data directory is gone. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class WipedMemberTest {
+  private static final Logger log = LoggerFactory.getLogger(WipedMemberTest.class);
+  private static final int SESSIONS = 100_000;
+  private static final int SOME = 500;
+  private static final int CONFIGURATION = 78;
+
+  @TempDir Path dir;
+
+  @Test
+  @Tag("share-8")
+  void wipedMemberCatchesUpWithHundredThousandSessions() {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      for (int held = 20_000; held <= SESSIONS; held += 20_000) {
+        leader.pound("f1").generateTraffic("upto-" + held + "-", 20_000);
+        cluster.awaitSessions("f1", held);
+      }
+      DaemonMember emptied = cluster.followers().get(0);
+      final JsonNode before = cluster.awaitConvergence();
+      emptied.kill();
+      emptied.deleteDataDirectory();
+
+      final long began = System.nanoTime();
+      emptied.start();
+      cluster.await(
+          "the digest of the others",
+          () ->
+              emptied
+                  .status()
+                  .filter(s -> s.path("digest").equals(before.path("digest")))
+                  .or(Optional::empty));
+      log.info(
+          "{} sessions back in an emptied member {} ms after its start",
+          SESSIONS,
+          (System.nanoTime() - began) / 1_000_000);
+      assertThat(cluster.awaitSessions("f1", SESSIONS).path("digest"))
+          .isEqualTo(before.path("digest"));
+    }
+  }
+
+  /** Its disk lost the log and the snapshots, and kept what it had promised. */
+  @Test
+  void memberThatLostOnlyItsLogRefusesToStartAndPrintsRecoverySteps() throws IOException {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir)
+            .addConfigLine("cluster.durability = fsync")
+            .farm("f1", Farms.ONE_SERVICE)
+            .build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SOME);
+      cluster.awaitSessions("f1", SOME);
+      DaemonMember hurt = cluster.followers().get(0);
+      hurt.kill();
+      final Path log = deleteLogAndSnapshots(hurt);
+
+      assertThat(hurt.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
+      String way = "mv " + log + " " + log + ".damaged";
+      assertThat(hurt.output()).contains("acknowledged index", "lost data", way);
+
+      ExternalCommand.run(List.of(way.split(" "))).assertSuccess();
+      hurt.start();
+      cluster.awaitSessions("f1", SOME);
+      leader.pound("f1").generateTraffic("after-", SOME);
+      cluster.awaitSessions("f1", 2 * SOME);
+      assertThat(leader.runCtl("digest").exit()).isZero();
+    }
+  }
+
+  /** With everything, ledgers too, it is a new member by all that it knows: the others fill it. */
+  @Test
+  void wipedMemberCatchesUpAndCountsTowardsQuorumAgain() {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir)
+            .addConfigLine("cluster.durability = fsync")
+            .farm("f1", Farms.ONE_SERVICE)
+            .build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SOME);
+      cluster.awaitSessions("f1", SOME);
+      DaemonMember emptied = cluster.followers().get(0);
+      emptied.kill();
+      emptied.deleteDataDirectory();
+      emptied.start();
+      cluster.awaitSessions("f1", SOME);
+
+      cluster.followers().stream().filter(one -> one != emptied).forEach(DaemonMember::kill);
+      leader.pound("f1").generateTraffic("with-it-", SOME);
+      cluster.awaitSessions("f1", 2 * SOME);
+    }
+  }
+
+  /** Returns the directory that it was in. */
+  private static Path deleteLogAndSnapshots(DaemonMember member) throws IOException {
+    List<Path> lost;
+    try (Stream<Path> files = Files.walk(member.dataDirectory())) {
+      lost =
+          files
+              .filter(file -> file.getFileName().toString().matches("ssyncd-.*\\.(log|snapshot)"))
+              .toList();
+    }
+    for (Path file : lost) {
+      Files.delete(file);
+    }
+    return lost.get(0).getParent();
+  }
+}

@@ -1,0 +1,122 @@
+package io.ssyncd.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.testkit.Distribution;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The archives of classes with which the programs start: used where they fit, never missed. */
+@Tag("share-5")
+class ClassArchiveTest {
+  @TempDir Path dir;
+  private Path home;
+
+  @BeforeEach
+  void install() throws Exception {
+    home = dir.resolve("installed");
+    run(List.of("cp", "-r", Distribution.currentBuild().home().toString(), home.toString()), 0);
+  }
+
+  @Test
+  void firstRunCreatesCdsArchivesForInstalledJvm() throws Exception {
+    assertThat(archives()).as("those of the build came along, and are of its place").hasSize(2);
+    run(List.of("rm", "-r", home.resolve("lib/cds").toString()), 0);
+    assertProgramsPrintVersion();
+    // In the background, at the lowest priority.
+    await().atMost(Duration.ofMinutes(5)).until(() -> archives().size() == 2 && !isMaking());
+    assertThat(classLoadLogLine("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
+    assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
+  }
+
+  private boolean isMaking() throws IOException {
+    try (Stream<Path> files = Files.list(home.resolve("lib/cds"))) {
+      return files.anyMatch(file -> file.getFileName().toString().startsWith("making"));
+    }
+  }
+
+  /** With JDK 25 it crashed where the head of the archive was damaged. */
+  @Test
+  void programsRunWithMissingOrCorruptCdsArchive() throws Exception {
+    run(List.of("sh", home.resolve("lib/archive.sh").toString()), 0);
+    for (double at : new double[] {0.00001, 0.5}) {
+      for (Path archive : archives()) {
+        byte[] bytes = Files.readAllBytes(archive);
+        bytes[(int) (bytes.length * at)] ^= 0x5a;
+        Files.write(archive, bytes);
+      }
+      assertProgramsPrintVersion();
+    }
+    for (Path archive : archives()) {
+      Files.write(archive, new byte[10]);
+    }
+    assertProgramsPrintVersion();
+    for (Path archive : archives()) {
+      Files.delete(archive);
+    }
+    assertProgramsPrintVersion();
+  }
+
+  private void assertProgramsPrintVersion() throws Exception {
+    for (String program : List.of("ssyncdctl", "ssyncd")) {
+      assertThat(finish(builder(program), 0)).as(program).matches("ssyncd \\d\\S+\n");
+    }
+  }
+
+  /** What the JVM says of where it took a class from. */
+  private String classLoadLogLine(String program, String type) throws Exception {
+    Path log = dir.resolve("classes");
+    ProcessBuilder builder = builder(program);
+    String options = program.toUpperCase(Locale.ROOT) + "_JAVA_OPTS";
+    builder.environment().put(options, "-Xlog:class+load:file=" + log);
+    finish(builder, 0);
+    try (Stream<String> lines = Files.lines(log)) {
+      return lines.filter(line -> line.contains(type)).findFirst().orElse("");
+    }
+  }
+
+  private List<Path> archives() throws IOException {
+    if (!Files.isDirectory(home.resolve("lib/cds"))) {
+      return List.of();
+    }
+    try (Stream<Path> files = Files.list(home.resolve("lib/cds"))) {
+      return files.filter(file -> file.toString().endsWith(".jsa")).toList();
+    }
+  }
+
+  /**
+   * The tool makes archives at 19 less than its own priority: beside other tests that would take
+   * for ever.
+   */
+  private ProcessBuilder builder(String program) {
+    String path = home.resolve("bin").resolve(program).toString();
+    return "root".equals(System.getProperty("user.name"))
+        ? new ProcessBuilder("nice", "-n", "-19", path, "--version")
+        : new ProcessBuilder(path, "--version");
+  }
+
+  private void run(List<String> command, int exit) throws Exception {
+    finish(new ProcessBuilder(command), exit);
+  }
+
+  private static String finish(ProcessBuilder builder, int exit) throws Exception {
+    Process process = builder.redirectErrorStream(true).start();
+    process.getOutputStream().close();
+    String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(process.waitFor(90, TimeUnit.SECONDS)).isTrue();
+    assertThat(process.exitValue()).as(out).isEqualTo(exit);
+    return out;
+  }
+}

@@ -1,0 +1,82 @@
+package io.ssyncd.system.packaging;
+
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import java.util.zip.GZIPInputStream;
+
+/**
+ * A Debian package that this build has left beside the distribution.
+ *
+ * @param file the {@code .deb}
+ */
+record DebianPackage(Path file) {
+  static DebianPackage built(String name) throws IOException {
+    Path target = Distribution.currentBuild().home().getParent();
+    try (Stream<Path> files = Files.list(target)) {
+      return files
+          .filter(file -> file.getFileName().toString().matches(name + "_.*_all\\.deb"))
+          .findFirst()
+          .map(DebianPackage::new)
+          .orElseThrow(
+              () -> new IllegalStateException("no " + name + " in " + target + ": mvn package"));
+    }
+  }
+
+  /** A file of its control part. */
+  String control(String name) {
+    return ExternalCommand.run(List.of("dpkg-deb", "-I", file.toString(), name))
+        .assertSuccess()
+        .out();
+  }
+
+  /** The tree that it was made of: faster to read. */
+  Path tree() {
+    return file.resolveSibling("debian")
+        .resolve(file.getFileName().toString().replaceFirst("_.*", ""));
+  }
+
+  /** A file that it installs, in its text. */
+  String text(String path) throws IOException {
+    try (InputStream in = Files.newInputStream(tree().resolve(path));
+        InputStream text = path.endsWith(".gz") ? new GZIPInputStream(in) : in) {
+      return new String(text.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+
+  /** What it installs, a line each, as {@code tar -tv} has them. */
+  List<String> files() {
+    return ExternalCommand.run(List.of("dpkg-deb", "-c", file.toString()))
+        .assertSuccess()
+        .out()
+        .lines()
+        .toList();
+  }
+
+  /**
+   * Makes a newer version of it: other jars by other names, so that what was loaded of the old ones
+   * is gone.
+   */
+  DebianPackage newer(Path to) {
+    String script =
+        """
+        set -e
+        dpkg-deb -R "$0" "$1.d"
+        cd "$1.d"
+        sed -i 's/^Version: .*/&+1/' DEBIAN/control
+        rm -f DEBIAN/md5sums
+        for jar in usr/share/ssyncd/lib/ssyncd-*.jar; do mv "$jar" "${jar%.jar}+1.jar"; done
+        dpkg-deb --root-owner-group -Znone -b . "$1"
+        """;
+    ExternalCommand.run(
+            List.of("sh", "-c", script, file.toAbsolutePath().toString(), to.toString()))
+        .assertSuccess();
+    return new DebianPackage(to);
+  }
+}

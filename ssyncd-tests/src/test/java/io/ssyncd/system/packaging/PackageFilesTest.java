@@ -1,0 +1,90 @@
+package io.ssyncd.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.PathMatcher;
+import java.util.List;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What is in the Debian packages; {@link PackageTest} installs them. */
+class PackageFilesTest {
+  private static final String DOC = "usr/share/doc/";
+
+  @BeforeAll
+  static void requireDpkg() {
+    assumeTrue(Files.exists(Path.of("/usr/bin/dpkg-deb")), "there is a dpkg");
+  }
+
+  /** Whoever builds, with whatever umask, and whenever. */
+  @ParameterizedTest
+  @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
+  void packagedFilesAreOwnedByRootAndShareOneTimestamp(String name) throws IOException {
+    List<String> files = DebianPackage.built(name).files();
+    assertThat(files)
+        .hasSizeGreaterThan(10)
+        .allMatch(line -> line.matches("(-rw-r--r--|[-d]rwxr-xr-x|l\\S+) root/root .*"));
+    assertThat(files.stream().map(line -> line.split(" +")[3]).distinct()).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
+  void changelogStartsWithThePackageVersion(String name) throws IOException {
+    DebianPackage built = DebianPackage.built(name);
+    assertThat(built.text(DOC + name + "/changelog.gz"))
+        .startsWith(name + " (" + field(built, "Version") + ") ");
+  }
+
+  private static String field(DebianPackage of, String name) {
+    return of.control("control")
+        .lines()
+        .filter(line -> line.startsWith(name + ": "))
+        .map(line -> line.substring(name.length() + 2))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  @Test
+  void configurationFileIsMarkedAsConffile() throws IOException {
+    assertThat(DebianPackage.built("ssyncd").control("conffiles"))
+        .isEqualTo("/etc/ssyncd/ssyncd.conf\n");
+  }
+
+  /** One unit, here and in /opt: only the place of the programs differs. */
+  @Test
+  void systemdUnitStartsThePackagedExecutable() throws IOException {
+    assertThat(DebianPackage.built("ssyncd").text("usr/lib/systemd/system/ssyncd.service"))
+        .contains("\nExecStart=/usr/share/ssyncd/bin/ssyncd ")
+        .doesNotContain("/opt/ssyncd/");
+  }
+
+  @Test
+  void copyrightFileCoversEveryBundledLibrary() throws IOException {
+    DebianPackage built = DebianPackage.built("ssyncd");
+    List<PathMatcher> named =
+        Pattern.compile("[a-z][\\w-]*\\*\\.jar")
+            .matcher(built.text(DOC + "ssyncd/copyright"))
+            .results()
+            .map(MatchResult::group)
+            .map(pattern -> FileSystems.getDefault().getPathMatcher("glob:" + pattern))
+            .toList();
+    try (Stream<Path> files = Files.list(built.tree().resolve("usr/share/ssyncd/lib"))) {
+      assertThat(files.map(Path::getFileName).filter(file -> file.toString().endsWith(".jar")))
+          .hasSizeGreaterThan(40)
+          .allMatch(
+              jar ->
+                  jar.toString().startsWith("ssyncd-")
+                      || named.stream().anyMatch(pattern -> pattern.matches(jar)));
+    }
+  }
+}

@@ -1,0 +1,289 @@
+package io.ssyncd.system.packaging;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.PoundCfgException;
+import io.ssyncd.pound.standin.PoundCfgWriter;
+import io.ssyncd.system.Runbook;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Three hosts on which the commands of docs/operations/upgrade.md are given, each with a stand-in
+ * for Pound; and {@code ca}, which is this machine. Scripts do what a person does with {@code
+ * editor} and {@code scp}. Sessions that came after the first step have to be there after each of
+ * the others.
+ */
+final class PackagedCluster implements AutoCloseable {
+  private static final int SESSIONS = 300;
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final Pattern LINK_UP =
+      Pattern.compile("\"scope\":\"shop\"[^}]*\"connected\":true");
+  private static final String FAILURE = "systemctl kill -s KILL ssyncd";
+  private static final int CONFIGURATION = 78;
+  private static final int DEGRADED = 1;
+  private static final String REMOVED =
+      "/usr/share/ssyncd/bin /var/cache/ssyncd /usr/sbin/ssyncd"
+          + " /etc/systemd/system/*/ssyncd.service";
+  private static final String INSTALL =
+      "apt-get install default-jre-headless conntrack keepalived curl";
+
+  /** The balancers' network leads nowhere. */
+  private static final String FETCH = INSTALL + " --download-only";
+
+  /**
+   * One host installs all of it. The others save what takes longest: they have a Java, and make no
+   * archives of classes.
+   */
+  private static final String PREPARE =
+      INSTALL
+          + """
+           && cd /usr/share && mkdir -p ssyncd/lib && echo exit >ssyncd/lib/archive.sh &&
+          dpkg-divert --no-rename --divert /usr/share/ssyncd/lib/archive.not --add \
+            /usr/share/ssyncd/lib/archive.sh
+          """;
+
+  private static final Path UNIT = Path.of("../deploy/systemd/ssyncd.service");
+
+  private final Path ca;
+  private final BalancerNetwork network;
+  private final Map<String, DebianHost> hosts = new LinkedHashMap<>();
+  private final Map<String, Process> pounds = new LinkedHashMap<>();
+
+  PackagedCluster(Path dir, List<Path> bare) throws IOException, InterruptedException {
+    ca = Files.createDirectory(dir.resolve("ca"));
+    script(
+        ca.resolve("scp"),
+        """
+        shift
+        files=
+        while [ $# -gt 1 ]; do files="$files $1"; shift; done
+        cp -p $files "%s/${1%%%%:*}${1#*:}"
+        """
+            .formatted(ca));
+    DebianPackage built = DebianPackage.built("ssyncd");
+    DebianPackage newer = built.newer(dir.resolve("newer.deb"));
+    List<Path> fetched = layersAfterRunning(dir.resolve("fetched"), bare, FETCH);
+    List<Path> prepared = layersAfterRunning(dir.resolve("prepared"), fetched, PREPARE);
+    network = BalancerNetwork.of(3);
+    for (Host at : network.hosts()) {
+      String name = "lb" + (hosts.size() + 1);
+      List<Path> below = hosts.isEmpty() ? fetched : prepared;
+      DebianHost host = new DebianHost(dir.resolve(name), below, at.commandPrefix());
+      hosts.put(name, host);
+      Files.createSymbolicLink(ca.resolve(name), host.root());
+      Files.copy(built.file(), host.path("/root/ssyncd_1.1.0_all.deb"));
+      Files.copy(newer.file(), host.path("/root/ssyncd_1.1.1_all.deb"));
+      Files.writeString(host.path("/etc/hostname"), name + "\n");
+      copy(Path.of("src/test/resources/debian/editor"), host.path("/usr/local/bin/editor"));
+    }
+  }
+
+  private static List<Path> layersAfterRunning(Path dir, List<Path> below, String command)
+      throws IOException {
+    try (DebianHost host = new DebianHost(dir, below)) {
+      host.run(command).assertSuccess();
+      return host.layers();
+    }
+  }
+
+  private static void script(Path file, String text) throws IOException {
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, "#!/bin/sh\nset -e\n" + text);
+    assertThat(file.toFile().setExecutable(true)).isTrue();
+  }
+
+  /** What the page takes for granted where a step begins. */
+  void prepare(String step) throws IOException {
+    if (step.equals("Set up keepalived")) {
+      for (String name : hosts.keySet()) {
+        pounds.put(name, pound(hosts.get(name)));
+      }
+      hosts.forEach(
+          (name, host) ->
+              await(name + " hears its Pound")
+                  .atMost(TIMEOUT)
+                  .until(() -> LINK_UP.matcher(host.run("ssyncdctl -o json status").out()).find()));
+    } else if (step.equals("Upgrade")) {
+      moveVipToFirstHost();
+    } else if (step.startsWith("From /opt")) {
+      DebianHost old = host("lb2");
+      old.run("systemctl disable --now ssyncd && apt-get remove ssyncd").assertSuccess();
+      copy(Distribution.currentBuild().home(), old.path("/opt/ssyncd"));
+      Files.writeString(old.path("/opt/ssyncd/lib/archive.sh"), "exit\n");
+      copy(UNIT, old.path("/etc/systemd/system/ssyncd.service"));
+      old.run("systemctl enable --now ssyncd").assertSuccess();
+    }
+  }
+
+  private static void copy(Path from, Path to) {
+    ExternalCommand.run(List.of("cp", "-r", from.toString(), to.toString())).assertSuccess();
+  }
+
+  private static Process pound(DebianHost host) throws IOException {
+    Path jar;
+    try (var jars =
+        Files.newDirectoryStream(
+            Distribution.currentBuild().home().resolve("lib"), "ssyncd-pound-simulator-*")) {
+      jar = jars.iterator().next();
+    }
+    // Not the package's, which an upgrade replaces.
+    Files.copy(jar, host.path("/root/pound.jar"));
+    Files.createDirectories(host.path("/etc/pound"));
+    try {
+      Files.writeString(
+          host.path("/etc/pound/shop.cfg"), PoundCfgWriter.write(Farm.ofSpec("shop", "2x86400")));
+    } catch (PoundCfgException e) {
+      throw new IllegalStateException(e);
+    }
+    return host.start(
+        "java -Xmx64m -XX:+UseSerialGC -cp /root/pound.jar io.ssyncd.pound.standin.Main"
+            + " --dir /tmp --config /etc/pound/shop.cfg");
+  }
+
+  private void sendToPound(String name, String command) {
+    PrintStream pound = new PrintStream(pounds.get(name).getOutputStream(), true, US_ASCII);
+    pound.println(command);
+  }
+
+  private DebianHost host(String name) {
+    return hosts.get(name);
+  }
+
+  /**
+   * Gives a command of the page, and waits for its success where members have to find each other.
+   */
+  void runCommand(Runbook.Line line) {
+    String command = line.command();
+    if (line.host().equals("all")) {
+      hosts.keySet().forEach(name -> runCommand(new Runbook.Line(name, command)));
+    } else if (line.host().equals("ca")) {
+      String path = ca + ":" + Distribution.currentBuild().home().resolve("bin") + ":$PATH";
+      ExternalCommand.run(ca, List.of("sh", "-c", "PATH=" + path + "; " + command)).assertSuccess();
+    } else if (command.equals(FAILURE)) {
+      killLeaderAndAwaitFailover(line);
+    } else if (command.startsWith("ssyncdctl status")) {
+      awaitExitCode(host(line.host()), command, 0, DEGRADED);
+    } else if (command.startsWith("ssyncdctl ")) {
+      awaitExitCode(host(line.host()), command, 0);
+    } else {
+      ExternalCommand.Result result = host(line.host()).run(command).assertSuccess();
+      if (command.startsWith("apt-get install") && pounds.isEmpty()) {
+        assertNotConfigured(host(line.host()));
+      } else if (command.startsWith("apt-get purge")) {
+        assertThat(result.out() + result.err())
+            .contains("rm -r /var/lib/ssyncd", "rm -r /etc/ssyncd");
+      }
+    }
+  }
+
+  /** The address moves, and the sessions are there. */
+  private void killLeaderAndAwaitFailover(Runbook.Line line) {
+    moveVipToFirstHost();
+    sendToPound("lb1", "traffic " + SESSIONS + " client-");
+    awaitAllSessionsReplicated();
+    host(line.host()).run(line.command()).assertSuccess();
+    await("another balancer serves")
+        .atMost(TIMEOUT)
+        .until(() -> vipHolderNames().matches("lb[23]"));
+    host(line.host()).run("systemctl start ssyncd").assertSuccess();
+  }
+
+  /** Whom traffic came to while the cluster was empty leads first, whoever was told to. */
+  private void moveVipToFirstHost() {
+    await("lb1 serves")
+        .atMost(TIMEOUT)
+        .pollDelay(Duration.ZERO)
+        .pollInterval(Duration.ofSeconds(15))
+        .until(
+            () ->
+                vipHolderNames().equals("lb1")
+                    || host("lb1").run("ssyncdctl switch master").exit() < 0);
+  }
+
+  /** Who has the virtual address. */
+  private String vipHolderNames() {
+    return hosts.entrySet().stream()
+        .filter(each -> each.getValue().run("hostname -I").out().contains("10.213.0.100 "))
+        .map(Map.Entry::getKey)
+        .collect(Collectors.joining(" "));
+  }
+
+  private static void awaitExitCode(DebianHost host, String command, int... good) {
+    await(command)
+        .atMost(TIMEOUT)
+        .untilAsserted(
+            () -> {
+              ExternalCommand.Result result = host.run(command);
+              assertThat(good).as("%s: %s", command, result).contains(result.exit());
+            });
+  }
+
+  private static void assertNotConfigured(DebianHost host) {
+    assertThat(host.run("systemctl is-active ssyncd").exit()).isNotZero();
+    assertThat(host.run("systemctl is-enabled ssyncd").out()).isEqualTo("disabled\n");
+    ExternalCommand.Result check = host.run("ssyncd --check");
+    assertThat(check.exit()).isEqualTo(CONFIGURATION);
+    assertThat(check.err()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
+  }
+
+  /** Made when the package was, of what it brought. */
+  private void assertClassArchivesBuiltFrom(String jar) {
+    String made = host("lb1").run("cat /var/cache/ssyncd/ssyncd-*.jsa.of").assertSuccess().out();
+    assertThat(made).contains("/usr/share/ssyncd/lib/" + jar);
+    assertThat(host("lb1").run("ls /var/cache/ssyncd/*.jsa").assertSuccess().out().lines())
+        .hasSize(2);
+  }
+
+  /** What holds when all commands of a step were given. */
+  void check(String step) {
+    if (step.equals("Install")) {
+      assertClassArchivesBuiltFrom("ssyncd-cli-1.1.0.jar");
+      host("lb1")
+          .run("grep /var/cache/ssyncd/ssyncd- /proc/$(cat /run/ssyncd.service.pid)/maps")
+          .assertSuccess();
+    } else if (step.equals("Upgrade")) {
+      assertClassArchivesBuiltFrom("ssyncd-cli-1.1.0+1.jar");
+    }
+    if (step.equals("Remove")) {
+      DebianHost gone = host("lb3");
+      assertThat(gone.run("ls /etc/ssyncd").out()).isEqualTo("ca.crt\nlb3.crt\nlb3.key\n");
+      assertThat(gone.path("/var/lib/ssyncd")).as("its sessions").isNotEmptyDirectory();
+      assertThat(gone.run("ls -d " + REMOVED + " 2>/dev/null").out()).isEmpty();
+    } else if (!pounds.isEmpty() && !step.equals("Set up keepalived")) {
+      awaitAllSessionsReplicated();
+    }
+  }
+
+  private void awaitAllSessionsReplicated() {
+    hosts.forEach(
+        (name, host) ->
+            await(name + " holds all sessions")
+                .atMost(TIMEOUT)
+                .until(
+                    () -> host.run("ssyncdctl count http").out(),
+                    ("farm:  shop\n" + SESSIONS + "\n\n")::equals));
+  }
+
+  @Override
+  public void close() throws IOException, InterruptedException {
+    pounds.values().forEach(Process::destroyForcibly);
+    hosts.values().forEach(DebianHost::close);
+    network.close();
+  }
+}

@@ -1,0 +1,49 @@
+package io.ssyncd.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.SystemdSocket;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What systemd hears of the daemon that it has started. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+@Timeout(180)
+class SystemdTest {
+  @TempDir Path dir;
+
+  @Test
+  void notifiesSystemdOfReadinessWithoutQuorumAndOfLaterStateChanges() throws Exception {
+    String socket = dir.resolve("notify").toString();
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .memberEnvironment("lb1", "NOTIFY_SOCKET", socket)
+            .memberEnvironment("lb1", "WATCHDOG_USEC", "2000000");
+    try (SystemdSocket systemd = new SystemdSocket(socket);
+        DaemonCluster cluster = spec.build()) {
+      cluster.start("lb1");
+      assertThat(systemd.receive()).contains("STATUS=starting").doesNotContain("READY=1");
+      assertThat(systemd.receiveUntil("READY=1")).contains("WATCHDOG=1");
+      DaemonMember lonely = cluster.member("lb1");
+      assertThat(lonely.status().orElseThrow().path("quorum").asBoolean()).isFalse();
+
+      cluster.start("lb2", "lb3");
+      DaemonMember leader = cluster.awaitLeader();
+      String does =
+          leader == lonely ? "Leader, in state INGESTING" : "Follower of " + leader.name();
+      assertThat(systemd.receiveUntil("STATUS=" + does)).doesNotContain("READY=1");
+
+      assertThat(lonely.stop()).isIn(0, 143);
+      assertThat(systemd.receiveUntil("STOPPING=1")).contains("STATUS=stopping");
+    }
+  }
+}

@@ -1,0 +1,93 @@
+package io.ssyncd.system.security;
+
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * 200 connections a second to each of some members, from another address of this host; each says
+ * the same and stays open until there are {@value #OPEN} newer ones. Ends by itself after {@value
+ * #MOST} of them.
+ */
+final class ConnectionFlood implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(ConnectionFlood.class);
+  private static final int EVERY_MILLIS = 5;
+  private static final int MOST = 60_000;
+  private static final int OPEN = 1_000;
+
+  private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
+  private final Deque<Socket> open = new ArrayDeque<>();
+  private final AtomicInteger made = new AtomicInteger();
+  private final String from;
+  private final byte[] payload;
+
+  private ConnectionFlood(String from, byte[] payload) {
+    this.from = from;
+    this.payload = payload;
+  }
+
+  static ConnectionFlood begin(List<DaemonMember> members, String from, byte[] payload) {
+    ConnectionFlood flood = new ConnectionFlood(from, payload);
+    var unused =
+        flood.thread.scheduleAtFixedRate(
+            () -> members.forEach(flood::connect), 0, EVERY_MILLIS, TimeUnit.MILLISECONDS);
+    return flood;
+  }
+
+  private void connect(DaemonMember to) {
+    if (made.get() >= MOST) {
+      thread.shutdown();
+      return;
+    }
+    Socket socket = new Socket();
+    open.add(socket);
+    try {
+      socket.bind(new InetSocketAddress(from, 0));
+      socket.connect(new InetSocketAddress(to.host().address(), Host.PORT), 1000);
+      made.incrementAndGet();
+      socket.getOutputStream().write(payload);
+    } catch (IOException refused) {
+      log.trace("{} is down, or hung up", to.name(), refused);
+    }
+    if (open.size() > OPEN) {
+      close(open.remove());
+    }
+  }
+
+  private static void close(Socket socket) {
+    try {
+      socket.close();
+    } catch (IOException e) {
+      log.warn("a socket does not close", e);
+    }
+  }
+
+  /** How many were made so far. */
+  int made() {
+    return made.get();
+  }
+
+  @Override
+  public void close() {
+    thread.shutdownNow();
+    try {
+      if (!thread.awaitTermination(10, TimeUnit.SECONDS)) {
+        throw new IllegalStateException("the flood does not end");
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    open.forEach(ConnectionFlood::close);
+  }
+}

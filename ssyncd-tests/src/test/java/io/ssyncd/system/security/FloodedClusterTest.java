@@ -1,0 +1,77 @@
+package io.ssyncd.system.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * A member is killed and started again while 200 connections a second come to each member from
+ * elsewhere. How long it takes to be back in sync is reported, not judged.
+ */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class FloodedClusterTest {
+  private static final String ELSEWHERE = "127.0.0.9";
+  private static final int SESSIONS = 1000;
+
+  /** Beginnings of greetings that never go on. */
+  private static final byte[] PLAIN = {0, 40, 0x73, 0x73};
+
+  private static final byte[] TLS = {0x16, 3, 1, 2, 0, 1};
+
+  @TempDir Path dir;
+
+  /** Who comes from an address that is allowed is heard, and greets for ever. */
+  @ParameterizedTest(name = "TLS {0}, from an allowed address {1}")
+  @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  @Tag("share-8")
+  void restartedMemberCatchesUpDuringConnectionFlood(
+      boolean tls, boolean allowed, TestReporter reporter) {
+    ClusterSpec spec = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE);
+    if (tls) {
+      spec.tls();
+    }
+    if (allowed) {
+      spec.addConfigLine("cluster.allow = [\"" + ELSEWHERE + "\"]");
+    }
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      cluster.awaitSessions("f1", SESSIONS);
+      DaemonMember restarted = cluster.followers().get(0);
+      try (ConnectionFlood flood =
+          ConnectionFlood.begin(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
+        cluster.awaitThat("the flood is there", () -> flood.made() > 1000);
+        restarted.kill();
+        leader.pound("f1").generateTraffic("meanwhile-", SESSIONS);
+
+        long began = System.nanoTime();
+        restarted.start();
+        cluster.awaitThat("it answers", () -> restarted.status().isPresent());
+        Duration up = Duration.ofNanos(System.nanoTime() - began);
+        cluster.awaitSessions("f1", 2 * SESSIONS);
+        cluster.awaitThat(
+            "all are in sync",
+            () ->
+                cluster.statuses().stream().allMatch(status -> status.path("inSync").asBoolean()));
+        Duration took = Duration.ofNanos(System.nanoTime() - began);
+
+        reporter.publishEntry(
+            "back in sync after", took.toMillis() + " ms, of these up after " + up.toMillis());
+        assertThat(cluster.awaitLeader()).isSameAs(leader);
+      }
+    }
+  }
+}

@@ -1,0 +1,78 @@
+package io.ssyncd.system.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A cluster in plain text gets a shared key while it runs, as the manual says. */
+@Tag("share-8")
+@ExtendWith(ShowsLogsOnFailure.class)
+class KeyFileTest {
+  private static final int SESSIONS = 1000;
+
+  @TempDir Path dir;
+
+  @Test
+  void sharedKeyCanBeEnabledByRollingRestartWithTheLeaderLast() throws IOException {
+    Path key = Files.writeString(dir.resolve("cluster.key"), "0123456789abcdef".repeat(4));
+    Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      cluster.awaitSessions("f1", SESSIONS);
+
+      List<DaemonMember> order = new ArrayList<>(cluster.followers());
+      order.add(leader);
+      for (DaemonMember member : order) {
+        Files.writeString(
+            member.config(),
+            Files.readString(member.config()) + "ssyncd.cluster.key-file = \"" + key + "\"\n");
+        assertThat(checkConfig(member).exit()).isZero();
+        member.stop();
+        member.start();
+        cluster.awaitThat(member.name() + " answers", () -> member.status().isPresent());
+      }
+
+      DaemonMember next = cluster.awaitLeader();
+      cluster.awaitSessions("f1", SESSIONS);
+      next.pound("f1").generateTraffic("after-", SESSIONS);
+      cluster.awaitSessions("f1", 2 * SESSIONS);
+
+      Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
+      assertThat(checkConfig(next).err()).contains("ssyncd.cluster.key-file").contains("chmod 600");
+      next.reconfigure("ssyncd.cluster.key-file", "# ");
+      next.stop();
+      next.start();
+      cluster.awaitThat(
+          "who has no key is told so, and takes no part",
+          () ->
+              next.output().contains("the host that opened the connection has none")
+                  && next.status().filter(s -> s.path("leader").asText("").isEmpty()).isPresent());
+    }
+  }
+
+  private static ExternalCommand.Result checkConfig(DaemonMember member) {
+    return ExternalCommand.run(
+        List.of(
+            Distribution.currentBuild().ssyncd().toString(),
+            "--check",
+            "--config",
+            member.config().toString()));
+  }
+}

@@ -1,0 +1,100 @@
+package io.ssyncd.system.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Members come and are replaced in a cluster on TLS, with certificates made where the CA is. */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class TlsMembersTest {
+  private static final String[] FIRST = {"lb1", "lb2", "lb3"};
+  private static final int SESSIONS = 1000;
+
+  @TempDir Path dir;
+
+  @Test
+  void addsFourthMemberAndReplacesDeadMemberWithNewCertificates() throws IOException {
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .tls()
+            .members("lb1", "lb2", "lb3", "lb4")
+            .configuredMembersOf("lb4", "lb4", "lb2")
+            .farm("f1", Farms.ONE_SERVICE);
+    for (String name : FIRST) {
+      spec.configuredMembersOf(name, FIRST);
+    }
+    try (DaemonCluster cluster = spec.build()) {
+      for (String end : List.of(".crt", ".key")) {
+        Files.delete(dir.resolve("tls/lb4" + end)); // of the cluster's beginning; it comes later
+      }
+      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      cluster.awaitSessions("f1", SESSIONS);
+
+      DaemonMember fourth = cluster.member("lb4");
+      issueCertificate(fourth);
+      leader.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
+      fourth.start();
+      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitThat("four vote", () -> voters(leader) == 4);
+
+      DaemonMember dead =
+          cluster.followers().stream().filter(m -> m != fourth).findFirst().orElseThrow();
+      dead.kill();
+      leader.runCtl("member", "remove", dead.name()).assertSuccess();
+      dead.deleteDataDirectory();
+      issueCertificate(dead);
+      leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
+      dead.start();
+      cluster.awaitThat("four vote again", () -> voters(leader) == 4);
+      leader.pound("f1").generateTraffic("after-", 100);
+      cluster.awaitSessions("f1", SESSIONS + 100);
+      assertThat(leader.runCtl("digest").exit()).isZero();
+    }
+  }
+
+  private static long voters(DaemonMember asked) {
+    long voters = 0;
+    for (JsonNode member : asked.status().orElseThrow().path("members")) {
+      voters += member.path("voter").asBoolean() && member.path("reachable").asBoolean() ? 1 : 0;
+    }
+    return voters;
+  }
+
+  /** As README says: made where the CA is, and copied to the member. */
+  private void issueCertificate(DaemonMember member) throws IOException {
+    Path made = dir.resolve("made-for-" + member.name());
+    ExternalCommand.run(
+            List.of(
+                Distribution.currentBuild().ssyncd().toString(),
+                "tls",
+                "member",
+                member.name(),
+                "--dir",
+                dir.resolve("tls").toString(),
+                "--out",
+                made.toString()))
+        .assertSuccess();
+    for (String end : List.of(".crt", ".key")) {
+      Path place = dir.resolve("tls/" + member.name() + end);
+      Files.deleteIfExists(place);
+      Files.copy(made.resolve(member.name() + end), place);
+    }
+  }
+}

@@ -1,0 +1,169 @@
+package io.ssyncd.system.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real daemons on TLS, with certificates that {@code ssyncd tls} makes. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class TlsTest {
+  private static final int CONFIGURATION = 78;
+  private static final int SESSIONS = 1000;
+
+  @TempDir Path dir;
+
+  @Test
+  void tlsClusterRejectsPlainTextReloadsCertificatesAndFailsOver() throws IOException {
+    try (DaemonCluster cluster = spec().farm("f1", Farms.ONE_SERVICE).build()) {
+      cluster.startPounds().start();
+      DaemonMember leader = cluster.awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      cluster.awaitSessions("f1", SESSIONS);
+      assertThat(leader.runCtl("health").exit()).isZero();
+      List<String> before = leader.pound("f1").sessions();
+
+      assertPlainTextPeerIsRejected(cluster, leader);
+      assertRenewedCertificateIsLoaded(cluster, cluster.followers().get(0));
+
+      leader.kill();
+      DaemonMember heir = cluster.awaitLeader();
+      assertThat(heir.pound("f1").sessions()).isEqualTo(before);
+    }
+  }
+
+  private static void assertPlainTextPeerIsRejected(DaemonCluster cluster, DaemonMember member)
+      throws IOException {
+    try (Socket socket = new Socket()) {
+      // As another user of its host: from other addresses nobody is heard.
+      socket.bind(new InetSocketAddress(member.host().address(), 0));
+      socket.connect(new InetSocketAddress(member.host().address(), Host.PORT), 5000);
+      socket.setSoTimeout(20_000);
+      socket.getOutputStream().write("GET / HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+      assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1))
+          .contains("remote member uses TLS");
+    }
+    cluster.awaitThat(
+        "a complaint that names both sides",
+        () ->
+            member
+                .output()
+                .matches(
+                    "(?s).*A connection from /127[0-9.:]+ to "
+                        + member.name()
+                        + " failed: the peer uses plain text.*"));
+  }
+
+  private void assertRenewedCertificateIsLoaded(DaemonCluster cluster, DaemonMember member)
+      throws IOException {
+    tls("member", member.name(), "--dir", tlsDir().toString(), "--out", dir + "/new")
+        .assertSuccess();
+    for (String end : List.of(".crt", ".key")) {
+      Files.copy(
+          dir.resolve("new").resolve(member.name() + end),
+          tlsDir().resolve(member.name() + end),
+          StandardCopyOption.REPLACE_EXISTING);
+    }
+    cluster.awaitThat(
+        "the renewed certificate in use",
+        () -> member.output().contains("renewed certificate of ssyncd://test/" + member.name()));
+    assertThat(cluster.awaitSessions("f1", SESSIONS)).isNotNull();
+  }
+
+  @Test
+  void memberWithCertificateFromAnotherCaCannotJoinAndOthersKeepQuorum() throws IOException {
+    try (DaemonCluster cluster = spec().build()) {
+      tls("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange")
+          .assertSuccess();
+      DaemonMember strange = cluster.member("lb3");
+      strange.reconfigure(tlsDir().toString(), dir.resolve("strange").toString());
+      cluster.start();
+
+      cluster.await(
+          "a leader of the other two",
+          () ->
+              List.of("lb1", "lb2").stream()
+                  .map(cluster::member)
+                  .filter(m -> m.status().filter(s -> s.path("quorum").asBoolean()).isPresent())
+                  .findFirst());
+      cluster.awaitThat(
+          "a complaint of the stranger", () -> strange.output().contains("another CA"));
+      cluster.awaitThat(
+          "a complaint about the stranger",
+          () ->
+              cluster.member("lb1").output().contains("lb1 cannot connect to lb3 at")
+                  || cluster.member("lb2").output().contains("lb2 cannot connect to lb3 at"));
+      assertThat(strange.isAlive()).isTrue();
+      assertThat(strange.status().orElseThrow().path("quorum").asBoolean()).isFalse();
+    }
+  }
+
+  @Test
+  void startupRejectsCertificateOfAnotherMember() {
+    try (DaemonCluster cluster = spec().members("lb1", "lb2").build()) {
+      DaemonMember member = cluster.member("lb1");
+      member.reconfigure("/lb1.crt", "/lb2.crt");
+      member.reconfigure("/lb1.key", "/lb2.key");
+
+      assertThat(member.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
+      assertThat(member.output())
+          .contains("ssyncd.cluster.tls.certificate " + tlsDir().resolve("lb2.crt"))
+          .containsPattern("ssyncd://test/lb2.* ssyncd://test/lb1");
+    }
+  }
+
+  @Test
+  void tlsInitPrintsCopyInstructionsAndNeverOverwritesFiles() throws IOException {
+    ExternalCommand.Result made =
+        tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
+    assertThat(made.assertSuccess().out())
+        .contains("lb1.crt, lb1.key   copy to lb1 only")
+        .contains("certificate = /etc/ssyncd/${ssyncd.node}.crt");
+    byte[] key = Files.readAllBytes(dir.resolve("t/ca.key"));
+
+    ExternalCommand.Result again =
+        tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
+    assertThat(again.exit()).isEqualTo(65);
+    assertThat(again.err()).contains(dir.resolve("t/ca.crt") + " already exists");
+    assertThat(dir.resolve("t/ca.key")).hasBinaryContent(key);
+    assertThat(tls("init", "--cluster", "prod", "--member", "l b", "--dir", dir + "/u").exit())
+        .isEqualTo(64);
+    assertThatThrownBy(() -> Files.list(dir.resolve("u")).close()).isInstanceOf(IOException.class);
+  }
+
+  private ClusterSpec spec() {
+    return ClusterSpec.in(dir).tls();
+  }
+
+  private Path tlsDir() {
+    return dir.resolve("tls");
+  }
+
+  private static ExternalCommand.Result tls(String... arguments) {
+    List<String> command =
+        new ArrayList<>(List.of(Distribution.currentBuild().ssyncd().toString(), "tls"));
+    command.addAll(List.of(arguments));
+    return ExternalCommand.run(command);
+  }
+}

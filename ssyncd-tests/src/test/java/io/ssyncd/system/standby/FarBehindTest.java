@@ -1,0 +1,179 @@
+package io.ssyncd.system.standby;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.OptionalLong;
+import java.util.SplittableRandom;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A member that was away for longer than the log of the others reaches back: it can be filled by a
+ * snapshot alone. The log's files are small here, so that this takes seconds and not a day.
+ */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class FarBehindTest {
+  private static final Logger log = LoggerFactory.getLogger(FarBehindTest.class);
+  private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
+  private static final String SMALL_FILES =
+      "-XX:TieredStopAtLevel=1 -Dssyncd.log.segment-bytes=1048576"
+          + " -Dssyncd.log.compact-bytes=4194304";
+  private static final int BEFORE = 1_000;
+  private static final int AT_ONCE = 5_000;
+  private static final int KILLS = 3;
+
+  @TempDir Path dir;
+  private final SplittableRandom random = new SplittableRandom(SEED);
+  private DaemonCluster cluster;
+  private DaemonMember leader;
+  private DaemonMember away;
+  private int held;
+
+  @BeforeEach
+  void leaveOneBehind() {
+    log.info("seed {}", SEED);
+    cluster =
+        ClusterSpec.in(dir)
+            .addConfigLine("cluster.durability = fsync")
+            .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
+            .farm("f1", Farms.LASTING)
+            .build();
+    leader = cluster.startPounds().start().awaitLeader();
+    leader.pound("f1").generateTraffic("before-", BEFORE);
+    cluster.awaitSessions("f1", BEFORE);
+    held = BEFORE;
+    away = cluster.followers().get(0);
+    away.kill();
+    cluster.awaitThat("the log of the others begins later", this::addTrafficAndCheckLogsCompacted);
+    assertThat(snapshot(away)).as("what it has, it had before").isEmpty();
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  /** Asked for again and again, it makes traffic until so it is. */
+  private boolean addTrafficAndCheckLogsCompacted() {
+    leader.pound("f1").generateTraffic("upto-" + held + "-", AT_ONCE);
+    held += AT_ONCE;
+    cluster.awaitSessions("f1", held);
+    return cluster.running().stream()
+        .allMatch(one -> snapshot(one).isPresent() && !Files.exists(file(one, "ssyncd-1.log")));
+  }
+
+  private static Path file(DaemonMember member, String name) {
+    try (var files = Files.walk(member.dataDirectory())) {
+      return files
+          .filter(file -> file.getFileName().toString().equals(name))
+          .findFirst()
+          .orElse(member.dataDirectory().resolve(name));
+    } catch (IOException | UncheckedIOException e) {
+      // Files come and go meanwhile.
+      return member.dataDirectory().resolve(name);
+    }
+  }
+
+  /** The index of the newest snapshot among a member's files, whole or not. */
+  private static OptionalLong snapshot(DaemonMember member) {
+    Path log = file(member, "ssyncd.meta").getParent();
+    long newest = 0;
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(log, "ssyncd-*.snapshot")) {
+      for (Path file : files) {
+        newest =
+            Math.max(newest, Long.parseLong(file.getFileName().toString().replaceAll("\\D", "")));
+      }
+    } catch (NoSuchFileException e) {
+      return OptionalLong.empty(); // it is empty, or only just starts
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return newest == 0 ? OptionalLong.empty() : OptionalLong.of(newest);
+  }
+
+  private void assertCaughtUpFromSnapshot() {
+    cluster.awaitSessions("f1", held);
+    assertThat(leader.runCtl("digest").exit()).isZero();
+    assertThat(snapshot(away)).as("it was sent a snapshot").isPresent();
+    leader.pound("f1").generateTraffic("after-" + held + "-", 100);
+    held += 100;
+    cluster.awaitSessions("f1", held);
+  }
+
+  @Test
+  void laggingMemberCatchesUpFromSnapshot() {
+    away.start();
+    assertCaughtUpFromSnapshot();
+  }
+
+  @Test
+  @Tag("share-7")
+  void memberRecoversAfterKillDuringSnapshotInstall() {
+    for (int kill = 1; kill <= KILLS; kill++) {
+      awaitSnapshotSince(System.currentTimeMillis());
+      spin(random.nextInt(8));
+      away.kill();
+      log.info("killed {} with the snapshot at {}", away.name(), snapshot(away));
+      away.start();
+      assertCaughtUpFromSnapshot();
+      // And once more from the beginning.
+      away.kill();
+      away.deleteDataDirectory();
+    }
+  }
+
+  @Test
+  @Tag("share-7")
+  void memberCatchesUpAfterLeaderIsKilledWhileSendingSnapshot() {
+    awaitSnapshotSince(System.currentTimeMillis());
+    leader.kill();
+    DaemonMember heir = cluster.awaitLeader();
+    leader.start();
+    leader = heir;
+    cluster.awaitSessions("f1", held);
+    assertCaughtUpFromSnapshot();
+  }
+
+  /** Starts it and waits until bytes of a snapshot are written; a part from before is dropped. */
+  private void awaitSnapshotSince(long beganMs) {
+    away.start();
+    cluster.awaitThat("a snapshot arrives", () -> growsSince(beganMs));
+  }
+
+  private boolean growsSince(long beganMs) {
+    try (Stream<Path> files = Files.walk(away.dataDirectory())) {
+      return files
+          .filter(file -> file.getFileName().toString().contains(".snapshot"))
+          .anyMatch(file -> file.toFile().lastModified() >= beganMs);
+    } catch (IOException | UncheckedIOException e) {
+      return false; // files come and go, and an emptied directory is there in a moment
+    }
+  }
+
+  /** Lets some milliseconds pass, so that the kill comes at another point each time. */
+  private static void spin(int millis) {
+    long end = System.nanoTime() + millis * 1_000_000L;
+    while (System.nanoTime() - end < 0) {
+      Thread.onSpinWait();
+    }
+  }
+}

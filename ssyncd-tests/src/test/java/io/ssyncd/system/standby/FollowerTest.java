@@ -1,0 +1,87 @@
+package io.ssyncd.system.standby;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A follower that goes and comes. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class FollowerTest {
+  private static final int SESSIONS = 10_000;
+
+  @TempDir static Path dir;
+  private static DaemonCluster cluster;
+  private static DaemonMember leader;
+
+  @BeforeAll
+  static void start() {
+    cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build();
+    leader = cluster.startPounds().start().awaitLeader();
+  }
+
+  @AfterAll
+  static void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void followerCatchesUpOn10000SessionsMissedWhileDown() {
+    DaemonMember follower = cluster.followers().get(0);
+    int before = leader.pound("f1").sessions().size();
+    follower.kill();
+
+    leader.pound("f1").generateTraffic("while-down-", SESSIONS);
+    cluster.awaitSessions("f1", before + SESSIONS);
+    cluster.awaitThat(
+        "status says that a member is away", () -> leader.runCtl("status").exit() == 1);
+    follower.start();
+
+    cluster.awaitSessions("f1", before + SESSIONS);
+    cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exit() == 0);
+  }
+
+  @Test
+  void restartedFollowerKeepsItsState() {
+    DaemonMember follower = cluster.followers().get(1);
+    int held = leader.pound("f1").sessions().size();
+    leader.pound("f1").generateTraffic("restart-", 100);
+    cluster.awaitSessions("f1", held + 100);
+    JsonNode before = cluster.awaitConvergence();
+
+    assertThat(follower.stop()).as("a JVM that was told to end").isEqualTo(143);
+    assertThat(follower.controlSocket()).doesNotExist();
+    follower.start();
+
+    JsonNode after = cluster.awaitConvergence();
+    assertThat(after.path("sessions")).isEqualTo(before.path("sessions"));
+    assertThat(after.path("digest")).isEqualTo(before.path("digest"));
+    assertThat(cluster.awaitLeader()).isSameAs(leader);
+  }
+
+  @Test
+  void writeCommandRestoresAllSessionsToFollowerPound() {
+    DaemonMember follower = cluster.followers().get(0);
+    leader.pound("f1").generateTraffic("write-", 500);
+    int all = leader.pound("f1").sessions().size();
+    cluster.awaitSessions("f1", all);
+
+    var answer = follower.runCtl("write", "http").assertSuccess();
+
+    assertThat(answer.out()).isEqualTo("http session data written correclty\n");
+    assertThat(follower.pound("f1").sessions()).isEqualTo(leader.pound("f1").sessions());
+    assertThat(follower.pound("f1").sessions()).hasSize(all);
+  }
+}

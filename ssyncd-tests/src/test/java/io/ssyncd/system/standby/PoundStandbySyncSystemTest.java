@@ -1,0 +1,96 @@
+package io.ssyncd.system.standby;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.FarmStatusJson;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code http.materialise = continuous}: followers' Pounds keep up, with or without traffic. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class PoundStandbySyncSystemTest {
+  private static final int FIRST = 500;
+  private static final int MORE = 50;
+  private static final int ASTRAY = 20;
+
+  @TempDir Path dir;
+
+  private static JsonNode standbySyncStatus(DaemonMember member) {
+    JsonNode all = member.status().orElseThrow().path("materialise").path("sinks");
+    return all.path(0);
+  }
+
+  @Test
+  void standbySyncUpdatesFollowerPoundsAndMergesTheirLocalSessions() {
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .farm("f1", Farms.LASTING)
+            .addConfigLine("http.farms.f1.materialise = continuous")
+            .addConfigLine("http.materialise-interval = 5 s");
+    try (DaemonCluster cluster = spec.build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember idle = cluster.followers().get(0);
+      DaemonMember astray = cluster.followers().get(1);
+      leader.pound("f1").generateTraffic("first-", FIRST);
+      cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
+      cluster.awaitThat("the other one as well", () -> astray.pound("f1").sessionCount() >= FIRST);
+
+      astray.pound("f1").generateTraffic("astray-", ASTRAY);
+      leader.pound("f1").generateTraffic("more-", MORE);
+      int all = FIRST + ASTRAY + MORE;
+      cluster.awaitSessions("f1", all);
+      for (DaemonMember member : cluster.members()) {
+        cluster.awaitThat("every Pound has all", () -> member.pound("f1").sessionCount() >= all);
+      }
+      assertThat(astray.hasWarning("not-kept-current")).isFalse();
+
+      cluster.awaitThat(
+          "nothing is left to do", () -> standbySyncStatus(idle).path("lagEntries").asInt() == 0);
+      assertThat(idle.hasWarning("follower-traffic")).as("our own writes are no traffic").isFalse();
+      leader.kill();
+      cluster.awaitLeader();
+      cluster.awaitThat("it leads", () -> idle.runCtl("switch", "master").exit() == 0);
+      cluster.awaitThat(
+          "it collects", () -> FarmStatusJson.of(idle, "f1").path("ingesting").asBoolean());
+      JsonNode report =
+          idle.status().orElseThrow().path("sinks").path(0).path("lastReport").path(0);
+      assertThat(report.path("applied").asInt()).as("of %s", report).isLessThanOrEqualTo(5);
+      assertThat(report.path("unchanged").asInt()).isGreaterThanOrEqualTo(FIRST + MORE);
+    }
+  }
+
+  @Test
+  void standbySyncRefillsRestartedPoundWithoutNewChanges() {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.LASTING).build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      DaemonMember idle = cluster.followers().get(0);
+      leader.pound("f1").generateTraffic("first-", FIRST);
+      cluster.awaitSessions("f1", FIRST);
+      cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
+      cluster.awaitThat(
+          "that is known", () -> standbySyncStatus(idle).path("lagEntries").asInt(-1) == 0);
+
+      idle.pound("f1").kill();
+      idle.pound("f1").start();
+      cluster.awaitThat("it has them again", () -> idle.pound("f1").sessionCount() >= FIRST);
+      cluster.awaitThat(
+          "that is known", () -> standbySyncStatus(idle).path("lagEntries").asInt(-1) == 0);
+      long writes = standbySyncStatus(idle).path("writes").asLong();
+      leader.pound("f1").generateTraffic("more-", 1);
+      cluster.awaitThat("the next is written", () -> idle.pound("f1").sessionCount() > FIRST);
+      assertThat(standbySyncStatus(idle).path("writes").asLong())
+          .as("no endless writes")
+          .isLessThan(writes + 5);
+    }
+  }
+}

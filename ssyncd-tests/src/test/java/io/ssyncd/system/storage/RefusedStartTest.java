@@ -1,0 +1,218 @@
+package io.ssyncd.system.storage;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.DaemonProcess;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What a daemon does not start with: exit code 78 (75 if it may pass), and a message. */
+@ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
+class RefusedStartTest {
+  private static final int CONFIGURATION = 78;
+  private static final int TRY_AGAIN = 75;
+
+  @TempDir Path dir;
+
+  @Test
+  void reportsUnknownSettingWithFileAndLine() throws IOException {
+    DaemonMember member = singleMember(spec().addConfigLine("http.soket-dir = /tmp"));
+
+    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(member.output())
+        .contains(member.config() + ":" + lineOf(member, "soket-dir"))
+        .containsPattern("ssyncd\\.http\\.soket-dir .*unknown.* socket-dir");
+  }
+
+  @Test
+  void checkOptionReportsAllConfigurationErrorsWithoutStarting() throws IOException {
+    DaemonMember member =
+        singleMember(
+            spec()
+                .addConfigLine("nodes = lb1")
+                .addConfigLine("cluster.heartbeat = soon")
+                .addConfigLine("nft { enabled = true, maps = [clients] }"));
+
+    ExternalCommand.Result check =
+        ExternalCommand.run(
+            List.of(
+                Distribution.currentBuild().ssyncd().toString(),
+                "--check",
+                "--config",
+                member.config().toString()));
+
+    assertThat(check.exit()).isEqualTo(CONFIGURATION);
+    assertThat(check.err())
+        .contains(member.config() + ":" + lineOf(member, "nodes ") + ": ssyncd.nodes is unknown")
+        .contains(member.config() + ":" + lineOf(member, "= soon") + ": ssyncd.cluster.heartbeat")
+        .contains(member.config() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps ")
+        .contains("\"inet shop clients\"");
+    assertThat(member.dataDirectory()).doesNotExist();
+  }
+
+  @Test
+  void rejectsNonLoopbackAddressWithoutExplicitTlsSetting() {
+    DaemonMember member = singleMember(spec());
+    member.reconfigure("tls { enabled = false }", "");
+    member.reconfigure(member.host().address(), "192.0.2.1");
+
+    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(member.output()).contains("ssyncd.cluster.tls is missing");
+  }
+
+  @Test
+  void unavailableListenAddressExitsWithTemporaryFailure() {
+    for (String host : List.of("192.0.2.1", "no-such-host.invalid")) {
+      DaemonMember member = singleMember(spec());
+      member.reconfigure(member.host().address(), host);
+
+      assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+      assertThat(member.output()).contains("Cannot listen on " + host);
+    }
+  }
+
+  @Test
+  void rejectsControlSocketPathThatIsADirectory() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.createDirectories(member.controlSocket());
+
+    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(member.output()).contains(member.controlSocket() + " is a directory");
+  }
+
+  @Test
+  void rejectsDataDirectoryPathThatIsAFile() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.writeString(member.dataDirectory(), "not a directory");
+
+    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(member.output()).contains(member.dataDirectory().toString());
+    assertThat(member.dataDirectory()).hasContent("not a directory");
+  }
+
+  @Test
+  void readErrorInDataDirectoryExitsWithTemporaryFailure() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.createDirectories(member.dataDirectory());
+    // Whoever reads its own memory from the beginning is told of an input/output error.
+    Path unused =
+        Files.createSymbolicLink(
+            member.dataDirectory().resolve("identity"), Path.of("/proc/self/mem"));
+
+    assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+    assertThat(member.output()).contains("Input/output error");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "cluster { include \"%s\" }",
+        "cluster.key-file = \"%s\"",
+        "cluster.tls { enabled = true, certificate = \"%1$s\", key = \"%1$s\", ca = \"%1$s\" }"
+      })
+  void readErrorInReferencedFileExitsWithTemporaryFailure(String line) throws IOException {
+    Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
+    DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
+
+    assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+    assertThat(member.output()).contains("unreadable.conf", "Input/output error");
+  }
+
+  @Test
+  void readErrorInConfigurationFileExitsWithTemporaryFailure() throws IOException {
+    Path config = Files.createSymbolicLink(dir.resolve("ssyncd.conf"), Path.of("/proc/self/mem"));
+
+    assertThat(exitOf(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
+    assertThat(dir.resolve("output")).content().contains("Input/output error");
+  }
+
+  @Test
+  void secondDaemonOnSameDataDirectoryExitsAndFirstKeepsRunning() throws IOException {
+    try (DaemonCluster cluster = spec().build()) {
+      DaemonMember first = cluster.start().awaitLeader();
+      Path copy = dir.resolve("second.conf");
+      Files.writeString(
+          copy,
+          Files.readString(first.config())
+              .replace(first.controlSocket().toString(), dir.resolve("second.sock").toString()));
+
+      int exit = exitOf(copy, dir.resolve("second.log"));
+
+      assertThat(exit).as("may pass: the first may end").isEqualTo(TRY_AGAIN);
+      assertThat(dir.resolve("second.log")).content().contains(first.dataDirectory().toString());
+      assertThat(first.runCtl("status").exit()).isZero();
+    }
+  }
+
+  @Test
+  void controlSocketInUseExitsWithTemporaryFailure() throws IOException {
+    DaemonMember member = singleMember(spec());
+    Files.createDirectories(member.controlSocket().getParent());
+    try (ServerSocketChannel other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+      other.bind(UnixDomainSocketAddress.of(member.controlSocket()));
+
+      assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+    }
+    assertThat(member.output()).contains(member.controlSocket() + " is in use");
+  }
+
+  @Test
+  void rejectsFarmNameThatIsTooLongForPound() {
+    DaemonMember member =
+        singleMember(spec().addConfigLine("http.farms." + "f".repeat(200) + " {}"));
+
+    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(member.output()).containsPattern("1 to 26 .* 200");
+  }
+
+  private ClusterSpec spec() {
+    return ClusterSpec.in(dir).members("lb1");
+  }
+
+  private static DaemonMember singleMember(ClusterSpec spec) {
+    try (DaemonCluster cluster = spec.build()) {
+      return cluster.members().get(0);
+    }
+  }
+
+  private static int exitOf(DaemonMember member) {
+    try (member) {
+      return member.start().daemon().awaitExit();
+    }
+  }
+
+  private static int exitOf(Path config, Path log) {
+    try (DaemonProcess daemon = DaemonProcess.start(List.of(), config, Map.of(), log)) {
+      return daemon.awaitExit();
+    }
+  }
+
+  private static int lineOf(DaemonMember member, String text) throws IOException {
+    List<String> lines = Files.readAllLines(member.config());
+    for (int i = 0; i < lines.size(); i++) {
+      if (lines.get(i).contains(text)) {
+        return i + 1;
+      }
+    }
+    throw new AssertionError(text);
+  }
+}

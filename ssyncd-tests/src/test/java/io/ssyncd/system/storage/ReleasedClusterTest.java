@@ -1,0 +1,270 @@
+package io.ssyncd.system.storage;
+
+import static io.ssyncd.testkit.ControlCall.request;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.core.type.TypeReference;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.release.Feature;
+import io.ssyncd.testkit.release.RecordStore;
+import io.ssyncd.testkit.release.ReleaseTestbed;
+import io.ssyncd.testkit.release.Releases;
+import io.ssyncd.testkit.release.TestbedRequests;
+import io.ssyncd.testkit.release.TreeListing;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Starts this build on the disks that a release's members left. The logs contain the members'
+ * addresses, so the members run in network namespaces with those addresses.
+ */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class ReleasedClusterTest {
+  private static final int FIRST_PORT = 27710;
+
+  /**
+   * No member has this VIP, so no leader collects, and the stored records keep their timestamps.
+   */
+  private static final String WITHOUT_TRAFFIC = "promotion.vip = [\"192.0.2.1\"]";
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @TempDir Path dir;
+
+  @Test
+  void startsOnFirstReleaseDataAndRestoresItsSavedSnapshot() throws Exception {
+    assumeTrue(NetworkNamespace.isPermitted(), "network namespaces require root");
+    ReleasedDataArchive released = ReleasedDataArchive.unpack(Releases.FIRST, dir);
+    JsonNode held = released.expected().path("sessions");
+    try (NetworkNamespace network = NetworkNamespace.create();
+        DaemonCluster cluster = firstReleaseCluster(network, released)) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+
+      assertThat(cluster.awaitConvergence().path("sessions")).isEqualTo(held);
+      leader.runCtl("digest").assertSuccess();
+      leader.pound("extra").generateTraffic("today-", 10);
+      cluster.awaitSessions("extra", 10);
+
+      leader.runCtl("snapshot", "restore", released.savedTable().toString()).assertSuccess();
+      JsonNode restored = cluster.awaitSessions("f1", 700);
+      assertThat(restored.path("sessions").path("recent")).isEqualTo(held.path("recent"));
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
+  @Timeout(value = 6, unit = TimeUnit.MINUTES)
+  void servesEverythingThatTheReleaseStored(String release) throws Exception {
+    for (Feature feature : Feature.values()) {
+      Optional<String> obstacle = feature.findMissingPrerequisite();
+      assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
+    }
+    ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
+    JsonNode expected = released.expected();
+    try (ReleaseTestbed testbed = ReleaseTestbed.load(dir, released.directory(), WITHOUT_TRAFFIC)) {
+      DaemonCluster cluster = testbed.cluster().startPounds().start();
+      DaemonMember leader = awaitPromotion(cluster);
+
+      assertRecords(testbed, expected.required("records"));
+      assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
+      assertDataset(testbed, leader, expected);
+      assertFileHistory(testbed, leader, expected);
+      TestbedRequests.sendExpectingSuccess(leader, request("digest"));
+
+      // A restore keeps records that were used after the save, so the table is emptied first.
+      for (RecordStore store : testbed.stores()) {
+        TestbedRequests.sendExpectingSuccess(leader, request("clear").put("kind", store.kind()));
+      }
+      leader
+          .runCtl("snapshot", "restore", released.savedTable().toString(), "--yes")
+          .assertSuccess();
+      assertRecords(testbed, expected.required("savedRecords"));
+    }
+  }
+
+  /** Waits until a leader has written its Pound and kernel. */
+  private static DaemonMember awaitPromotion(DaemonCluster cluster) {
+    return cluster.await(
+        "a leader in state VERIFIED that all members follow",
+        () ->
+            Optional.of(cluster.statuses())
+                .filter(statuses -> statuses.size() == cluster.members().size())
+                .filter(statuses -> statuses.stream().allMatch(s -> s.path("quorum").asBoolean()))
+                .flatMap(
+                    statuses ->
+                        statuses.stream()
+                            .filter(status -> status.path("state").asText().equals("VERIFIED"))
+                            .findFirst())
+                .map(status -> cluster.member(status.path("node").asText())));
+  }
+
+  private static void assertRecords(ReleaseTestbed testbed, JsonNode expected) {
+    testbed.cluster().awaitConvergence();
+    for (DaemonMember member : testbed.cluster().members()) {
+      for (RecordStore store : testbed.stores()) {
+        List<JsonNode> records = ofKind(expected, store);
+        assertThat(TestbedRequests.records(member, store.kind()))
+            .as("%s records on %s", store.kind(), member.name())
+            .map(item -> withFieldsOf(records, item))
+            .containsExactlyInAnyOrderElementsOf(records);
+      }
+    }
+  }
+
+  private static void assertWrittenToPoundAndKernel(
+      ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
+    for (RecordStore store : testbed.stores()) {
+      assertThat(store.read(leader))
+          .as("%s records that the leader %s wrote", store.kind(), leader.name())
+          .containsExactlyInAnyOrderElementsOf(
+              ofKind(expected, store).stream().map(store::formatRecord).toList());
+    }
+  }
+
+  /** Checks every stored generation, then replicates a new one on top of them. */
+  private static void assertDataset(ReleaseTestbed testbed, DaemonMember leader, JsonNode expected)
+      throws IOException {
+    List<JsonNode> generations = list(expected.required("generations"));
+    Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
+    String newest = generations.get(generations.size() - 1).path("name").asText();
+    testbed.awaitDatasetCopies(leader, newest);
+    assertThat(TreeListing.of(testbed.dataset(leader))).isEqualTo(trees.get(newest));
+    for (DaemonMember member : testbed.cluster().members()) {
+      JsonNode status = TestbedRequests.dataset(member);
+      assertThat(status.path("generations"))
+          .as("catalogue on %s", member.name())
+          .map(generation -> withFieldsOf(generations, generation))
+          .isEqualTo(generations);
+      assertThat(status.path("aside")).as("data set aside on %s", member.name()).isEmpty();
+      assertThat(testbed.generationsOnDisk(member, trees.keySet()))
+          .as("generations on the disk of %s", member.name())
+          .isEqualTo(trees);
+    }
+
+    Files.writeString(testbed.dataset(leader).resolve("upgraded"), "written by this build");
+    String next =
+        TestbedRequests.sendExpectingSuccess(
+                leader, request("data-snapshot").put("set", ReleaseTestbed.DATASET))
+            .result()
+            .path("generation")
+            .asText();
+    testbed.awaitDatasetCopies(leader, next);
+    for (DaemonMember member : testbed.cluster().members()) {
+      assertThat(testbed.generationsOnDisk(member, Set.of(next)))
+          .containsEntry(next, TreeListing.of(testbed.dataset(leader)));
+    }
+  }
+
+  /** Checks the history and the live files, then restores every version, oldest first. */
+  private static void assertFileHistory(
+      ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
+    List<JsonNode> versions = list(expected.required("fileVersions"));
+    Map<String, SortedMap<String, String>> trees = trees(expected.required("fileTrees"));
+    JsonNode live = versions.get(0).path("number");
+    assertLiveFiles(testbed, live.asLong(), trees.get(live.asText()));
+    for (DaemonMember member : testbed.cluster().members()) {
+      assertThat(TestbedRequests.fileVersions(member))
+          .as("file history on %s", member.name())
+          .map(version -> withFieldsOf(versions, version))
+          .isEqualTo(versions);
+    }
+
+    assertThat(trees).hasSameSizeAs(versions);
+    trees.forEach(
+        (number, tree) -> {
+          ObjectNode restore =
+              request("files-restore")
+                  .put("set", ReleaseTestbed.FILE_SET)
+                  .put("number", Long.valueOf(number));
+          JsonNode restored = TestbedRequests.sendExpectingSuccess(leader, restore).result();
+          assertLiveFiles(testbed, restored.path("number").asLong(), tree);
+        });
+  }
+
+  private static void assertLiveFiles(
+      ReleaseTestbed testbed, long version, Map<String, String> tree) {
+    testbed.awaitFileVersion(version);
+    for (DaemonMember member : testbed.cluster().members()) {
+      assertThat(TreeListing.of(testbed.fileSet(member)))
+          .as("files of version %d on %s", version, member.name())
+          .isEqualTo(tree);
+    }
+  }
+
+  /** Drops the fields that the recorded items lack, because later releases may add fields. */
+  private static JsonNode withFieldsOf(List<JsonNode> recorded, JsonNode item) {
+    Set<String> names =
+        recorded.stream()
+            .flatMap(each -> each.properties().stream().map(Map.Entry::getKey))
+            .collect(Collectors.toSet());
+    return ((ObjectNode) item).retain(names);
+  }
+
+  private static List<JsonNode> ofKind(JsonNode records, RecordStore store) {
+    List<JsonNode> ofKind =
+        list(records).stream()
+            .filter(item -> item.path("kind").asText().equals(store.kind()))
+            .toList();
+    assertThat(ofKind).as("recorded %s records", store.kind()).isNotEmpty();
+    return ofKind;
+  }
+
+  private static List<JsonNode> list(JsonNode array) {
+    return StreamSupport.stream(array.spliterator(), false).toList();
+  }
+
+  private static Map<String, SortedMap<String, String>> trees(JsonNode listings) {
+    return JSON.convertValue(listings, new TypeReference<>() {});
+  }
+
+  /** The log of the first release also says that the farm "extra" is to be collected. */
+  private DaemonCluster firstReleaseCluster(NetworkNamespace network, ReleasedDataArchive released)
+      throws Exception {
+    ClusterSpec spec =
+        ClusterSpec.in(dir)
+            .members("n1", "n2", "n3")
+            .addConfigLine("cluster.name = bars")
+            .farm("extra", Farms.LASTING);
+    List<Host> hosts = new ArrayList<>();
+    for (int i = 1; i <= 3; i++) {
+      String address = "10.99.0." + i;
+      network.addAddress(address);
+      hosts.add(new Host(address, List.of("ip", "netns", "exec", network.name())));
+      spec.addConfigLine(
+          "cluster.members.n%d.address = \"%s:%d\"".formatted(i, address, FIRST_PORT + i - 1));
+    }
+    DaemonCluster cluster = spec.onHosts(hosts).build();
+    for (DaemonMember member : cluster.members()) {
+      Files.move(released.member(member.name()), member.dataDirectory());
+    }
+    return cluster;
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.system.storage;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.testkit.ExternalCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * The data that the three members of a release stored.
+ *
+ * @param directory the unpacked archive: a data directory for each member, and a saved table
+ * @param expected what the release reported last. Every release has {@code digest} and the counts
+ *     in {@code sessions}. {@link io.ssyncd.testkit.release.StoredDataRecorder} adds the full
+ *     contents.
+ */
+public record ReleasedDataArchive(Path directory, JsonNode expected) {
+  /** A file of a release's baseline. */
+  public static Path resource(String release, String file) {
+    return Path.of("src/test/resources/released", release, file);
+  }
+
+  /** Unpacks a release's data into a new directory below {@code parent}. */
+  public static ReleasedDataArchive unpack(String release, Path parent) throws IOException {
+    Path directory = Files.createDirectory(parent.resolve(release));
+    String archive = resource(release, "stored.tgz").toString();
+    ExternalCommand.run(List.of("tar", "-xzf", archive, "-C", directory.toString()))
+        .assertSuccess();
+    return new ReleasedDataArchive(
+        directory, new ObjectMapper().readTree(resource(release, "expected.json").toFile()));
+  }
+
+  /** A member's data directory. */
+  public Path member(String name) {
+    return directory.resolve(name);
+  }
+
+  /** The data directories of all members. */
+  public List<Path> members() throws IOException {
+    try (var entries = Files.list(directory)) {
+      return entries.filter(entry -> Files.isDirectory(entry.resolve("log"))).sorted().toList();
+    }
+  }
+
+  /** The file that {@code snapshot save} wrote, some time before the members stopped. */
+  public Path savedTable() {
+    return directory.resolve("saved.table");
+  }
+}

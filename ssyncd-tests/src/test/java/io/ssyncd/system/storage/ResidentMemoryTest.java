@@ -1,0 +1,52 @@
+package io.ssyncd.system.storage;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.Farms;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+@Tag("share-8")
+@ExtendWith(ShowsLogsOnFailure.class)
+class ResidentMemoryTest {
+  private static final Logger log = LoggerFactory.getLogger(ResidentMemoryTest.class);
+  private static final int SESSIONS = 100_000;
+  private static final long LIMIT_KB = 400_000;
+
+  @TempDir Path dir;
+
+  /** As the distribution starts it: no option of the JVM is ours. */
+  @Test
+  void residentMemoryStaysUnder400MbWithHundredThousandSessions() {
+    try (DaemonCluster cluster =
+        ClusterSpec.in(dir)
+            .farm("f1", Farms.THREE_SERVICES)
+            .environment("SSYNCD_JAVA_OPTS", "")
+            .build()) {
+      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      cluster.awaitSessions("f1", SESSIONS);
+      DaemonMember follower = cluster.followers().get(0);
+      follower.runCtl("write", "http").assertSuccess();
+      assertThat(follower.pound("f1").sessions()).hasSize(SESSIONS);
+
+      for (DaemonMember member : cluster.members()) {
+        log.info(
+            "{}: {} MB resident, {} MB at most",
+            member == leader ? "leader" : member == follower ? "follower that wrote" : "follower",
+            member.daemon().residentKb() / 1000,
+            member.daemon().peakResidentKb() / 1000);
+        assertThat(member.daemon().residentKb()).as(member.name()).isLessThan(LIMIT_KB);
+      }
+    }
+  }
+}
