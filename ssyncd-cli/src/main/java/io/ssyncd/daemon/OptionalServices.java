@@ -35,7 +35,7 @@ final class OptionalServices implements AutoCloseable {
     }
   }
 
-  /** Returns the services to pass to the {@link SyncNode} constructor. */
+  /** Returns the services to pass to the {@link io.ssyncd.node.SyncNode} constructor. */
   List<ClusterService> services() {
     return List.copyOf(services);
   }

@@ -321,7 +321,7 @@ final class DependencyRules {
           .that()
           .resideOutsideOfPackages(LEGACY_PACKAGES)
           .and()
-          .haveNameNotMatching("io\\.ssyncd\\.daemon\\.(Daemon|Main)(\\$.*)?")
+          .haveNameNotMatching("io\\.ssyncd\\.daemon\\.(DaemonRunner|Main)(\\$.*)?")
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage(LEGACY_PACKAGES);
