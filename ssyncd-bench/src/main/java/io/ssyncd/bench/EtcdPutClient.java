@@ -66,10 +66,10 @@ final class EtcdPutClient implements AutoCloseable {
     ByteArrayOutputStream to = new ByteArrayOutputStream();
     to.writeBytes(
         new byte[] {
+          // The HPACK static table indexes of ":method: POST", ":scheme: http" and the header name
+          // ":path".
           (byte) 0x83, (byte) 0x86, 0x04
-        }); // The HPACK static table indexes of ":method: POST", ":scheme: http" and the header
-    // name
-    // ":path".
+        });
     writeHpackString(to, "/etcdserverpb.KV/Put");
     to.write(0x01); // 0x01 is the HPACK static table index of the header name ":authority".
     writeHpackString(to, authority);

@@ -102,9 +102,8 @@ public final class ManifestCodec {
           "the file list has " + count + " entries, but the limit is " + MAX_ENTRIES);
     }
     List<TreeEntry> entries = new ArrayList<>();
-    Map<String, String> names =
-        new HashMap<>(); // Deduplicates owner and group names, because thousands of files share a
-    // few of them.
+    // Deduplicates owner and group names, because thousands of files share a few of them.
+    Map<String, String> names = new HashMap<>();
     for (int i = 0; i < count; i++) {
       entries.add(readEntry(in, names));
     }

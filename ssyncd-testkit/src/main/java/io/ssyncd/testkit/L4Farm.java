@@ -111,8 +111,8 @@ public final class L4Farm implements AutoCloseable {
       throws IOException, InterruptedException {
     List<String> command = new ArrayList<>(List.of("ip", "addr", change, address, "dev", device));
     if (address.contains(":") && change.equals("add")) {
-      command.add("nodad"); // Skip duplicate address detection, so that the IPv6 address is usable
-      // immediately.
+      // Skip duplicate address detection, so that the IPv6 address is usable immediately.
+      command.add("nodad");
     }
     host.run(command.toArray(String[]::new));
   }

@@ -72,10 +72,8 @@ public final class BackgroundLauncher {
    */
   public int start(String... args) throws InterruptedException {
     Path startupOutput = logFile.resolveSibling(logFile.getFileName() + ".start");
-    boolean alreadyExisted =
-        Files.exists(
-            startupOutput); // An existing startup output file may belong to a daemon that is still
-    // running.
+    // An existing startup output file may belong to a daemon that is still running.
+    boolean alreadyExisted = Files.exists(startupOutput);
     Process daemon;
     try {
       if (logFile.toAbsolutePath().getParent() != null) {

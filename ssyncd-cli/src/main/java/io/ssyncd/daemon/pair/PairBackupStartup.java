@@ -39,12 +39,9 @@ final class PairBackupStartup {
    */
   Optional<Settings> resumeWithExistingData() throws PairStartupException {
     if (node.identity().isEmpty()) {
-      node.savedOptions()
-          .write(
-              node.options()
-                  .dataDir()); // Saving the options now marks the data directory as pair mode while
-      // the backup waits to
+      // Saving the options now marks the data directory as pair mode while the backup waits to
       // join.
+      node.savedOptions().write(node.options().dataDir());
       return Optional.empty();
     }
     Identity identity = node.identity().get();

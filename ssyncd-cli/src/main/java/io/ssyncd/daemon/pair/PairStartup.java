@@ -85,8 +85,8 @@ public final class PairStartup {
       FileLock free = channel.tryLock();
       return free == null;
     } catch (IOException e) {
-      return false; // Ignore the error here, because opening the data directory will report it
-      // later.
+      // Ignore the error here, because opening the data directory will report it later.
+      return false;
     }
   }
 

@@ -33,10 +33,9 @@ final class ControlSection {
     Optional<String> group = readGroup(control, "group");
     Optional<String> viewers = readGroup(control, "viewers");
     Optional<String> secrets = readGroup(control, "secrets");
-    control.has(
-        "legacy-socket"); // Only marks the key legacy-socket as known. Its value is read together
-    // with the section
+    // Only marks the key legacy-socket as known. Its value is read together with the section
     // "legacy".
+    control.has("legacy-socket");
     control.reportUnknownKeys();
     return new Settings.Control(socket, permissions, group, viewers, secrets);
   }

@@ -99,14 +99,14 @@ final class DatasetReplicaUpdater {
     DatasetCatalogue now = cluster.requireCatalogue(local.name);
     if (now.epoch()
         == catalogue
-            .epoch()) { // Prune only if the leader is unchanged, because a new leader may have
-      // discarded the pulled
-      // generation.
+            // Prune only if the leader is unchanged, because a new leader may have discarded the
+            // pulled generation.
+            .epoch()) {
       local.prune(now, holds);
       if (mode
           == SyncMode
-              .ROUTINE) { // Free space even if nothing was pulled, because another dataset may need
-        // the space.
+              // Free space even if nothing was pulled, because another dataset may need the space.
+              .ROUTINE) {
         local.requireSpace(now, cluster::isReachable);
       }
     }

@@ -88,9 +88,9 @@ final class DatasetTakeover {
     local.rewindToCommonAncestor(catalogue);
     newestLocal = wasHere ? local.lastTaken(catalogue) : newestCompleteLocally();
     if (newestLocal == null) {
-      pullNewest(); // A full copy is slow, so pull it first, while the dataset is still live on the
-      // previous
+      // A full copy is slow, so pull it first, while the dataset is still live on the previous
       // leader.
+      pullNewest();
     }
     if (!wasHere) {
       // Send the request even if the previous leader has stopped Raft, because a stopping daemon
@@ -134,10 +134,8 @@ final class DatasetTakeover {
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {
-          newestLocal =
-              offered
-                  .generation(); // The snapshot is the same, but the offer has a newer confirmation
-          // time.
+          // The snapshot is the same, but the offer has a newer confirmation time.
+          newestLocal = offered.generation();
         }
         return;
       } catch (IOException e) {
@@ -153,10 +151,9 @@ final class DatasetTakeover {
         if (System.nanoTime() - giveUpNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
-            yieldedOnce =
-                true; // Fail once, so that another member can become leader. The next attempt goes
-            // live with
+            // Fail once, so that another member can become leader. The next attempt goes live with
             // older data rather than none.
+            yieldedOnce = true;
             throw e;
           }
           log.warn(

@@ -71,10 +71,8 @@ final class LocalDataset {
     Generation last = uncommittedGeneration(catalogue, held).orElse(catalogue.newest());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
-    boolean whole =
-        held.contains(
-            last.snapshot()); // The last generation is incomplete if a child dataset was renamed or
-    // destroyed since.
+    // The last generation is incomplete if a child dataset was renamed or destroyed since.
+    boolean whole = held.contains(last.snapshot());
     if (whole && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
       return same;
     }
@@ -135,9 +133,9 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveId()
-        != null) { // If the live location is empty now, the driver found unrelated data there and
-      // made it a
-      // preserved copy.
+        // If the live location is empty now, the driver found unrelated data there and made it a
+        // preserved copy.
+        != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
       if (disk.takeSnapshot(last, newestSnapshot(held).map(DatasetSnapshot::name).orElse(null))

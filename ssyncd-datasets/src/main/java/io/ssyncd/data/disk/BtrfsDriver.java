@@ -244,11 +244,9 @@ final class BtrfsDriver implements DatasetDriver {
       SubvolumeUsers.requireUnused(live, number);
       move(live, offlinePath);
     }
-    SubvolumeUsers.requireUnused(
-        offlinePath,
-        number); // Check again, because a process may have opened the subvolume between the first
-    // check and the
+    // Check again, because a process may have opened the subvolume between the first check and the
     // move.
+    SubvolumeUsers.requireUnused(offlinePath, number);
   }
 
   @Override
@@ -265,10 +263,9 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
-    clearLiveLocation(
-        epoch); // Clear the live location now, so that a failure occurs before the takeover is
-    // committed to the
+    // Clear the live location now, so that a failure occurs before the takeover is committed to the
     // Raft log.
+    clearLiveLocation(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;
     btrfs.run("subvolume", "snapshot", snapshotPath(newest).toString(), offlinePath.toString());
@@ -356,8 +353,9 @@ final class BtrfsDriver implements DatasetDriver {
     if (Files.exists(
         snapshotPath(name),
         LinkOption
-            .NOFOLLOW_LINKS)) { // Creating the marker file would cause the existing snapshot to be
-      // deleted as incomplete.
+            // Creating the marker file would cause the existing snapshot to be deleted as
+            // incomplete.
+            .NOFOLLOW_LINKS)) {
       throw new FileAlreadyExistsException(snapshotPath(name).toString());
     }
     Path marker = Files.createFile(Path.of(snapshotPath(name) + PARTIAL_SUFFIX));

@@ -189,8 +189,8 @@ class FileSystemCommand {
         run.process.getOutputStream().close();
       } catch (IOException e) {
         if (run.exitsWithin(Duration.ofSeconds(1))) {
-          run.awaitSuccess(); // Prefer the command's own error message, which is more useful than
-          // "Broken pipe".
+          // Prefer the command's own error message, which is more useful than "Broken pipe".
+          run.awaitSuccess();
         }
         throw e;
       }
@@ -283,9 +283,8 @@ class FileSystemCommand {
     public void close() throws IOException {
       child.release();
       if (!process.isAlive() && process.exitValue() == 0) {
-        process
-            .destroyForcibly(); // The process has already exited, so the call above only closes its
-        // pipes.
+        // The process has already exited, so this call only closes its pipes.
+        process.destroyForcibly();
         return;
       }
       boolean childrenEnded = child.kill();

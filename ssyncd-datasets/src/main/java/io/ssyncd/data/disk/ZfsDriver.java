@@ -175,15 +175,13 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    boolean isUnrelatedDataset =
-        pool.exists(
-            pool.replica); // If the replica exists, the dataset at the live location must be an
-    // unrelated one.
+    // If the replica exists, the dataset at the live location must be an unrelated one.
+    boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :
-          parts) { // Replay the intent log, so that the final snapshot contains every write that
-        // fsync
-        // acknowledged.
+          // Replay the intent log, so that the final snapshot contains every write that fsync
+          // acknowledged.
+          parts) {
         pool.intentLogs.replay(part);
       }
     }
@@ -199,9 +197,9 @@ final class ZfsDriver implements DatasetDriver {
       }
     } catch (DatasetException e) {
       for (ZfsDatasetInfo part :
-          unmounted) { // Mount the child again, because its files would otherwise be written into
-        // its parent
-        // dataset.
+          // Mount the child again, because its files would otherwise be written into its parent
+          // dataset.
+          unmounted) {
         zfs.run("mount", part.name());
       }
       throw e;
@@ -239,11 +237,9 @@ final class ZfsDriver implements DatasetDriver {
         break;
       }
     }
-    new ZfsMountPoints(set, pool)
-        .preserveStrayFiles(
-            epoch); // Clear the mount points now, so that a failure occurs before the takeover is
-    // committed to the
+    // Clear the mount points now, so that a failure occurs before the takeover is committed to the
     // Raft log.
+    new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
     String guid = pool.guid(pool.replica);
     if (guid == null) {
       throw new IOException("the replica " + pool.replica + " no longer exists");

@@ -116,12 +116,9 @@ final class ZfsMountPoints {
     }
     for (String stray : strays) {
       new ZfsPreservedCopies(pool).preserveFiles(stray, epoch);
-      Files.createDirectories(
-          localPath(
-              Path.of(
-                  stray))); // Create the directory again, because the configured mount point may be
-      // a symbolic link to
+      // Create the directory again, because the configured mount point may be a symbolic link to
       // it.
+      Files.createDirectories(localPath(Path.of(stray)));
     }
   }
 

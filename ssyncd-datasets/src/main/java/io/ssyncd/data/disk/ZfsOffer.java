@@ -88,10 +88,9 @@ final class ZfsOffer implements SnapshotOffer {
                             + " offered"));
     List<String> send = new ArrayList<>(List.of("send"));
     if (pool.isOpenZfs()) {
-      send.add(
-          "-L"); // Send large blocks intact, because a replica with split blocks could not send
-      // incremental
+      // Send large blocks intact, because a replica with split blocks could not send incremental
       // streams back.
+      send.add("-L");
     }
     if (!request.base().isEmpty()) {
       SnapshotOrBookmark base =

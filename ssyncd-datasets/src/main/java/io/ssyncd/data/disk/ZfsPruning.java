@@ -162,9 +162,9 @@ final class ZfsPruning {
     }
     List<String> done = new ArrayList<>();
     for (ZfsDatasetInfo part :
-        tree) { // Destroy each subtree separately, because zfs-fuse does not recurse from a dataset
-      // that lacks
-      // the snapshot.
+        // Destroy each subtree separately, because zfs-fuse does not recurse from a dataset that
+        // lacks the snapshot.
+        tree) {
       if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
         destroyUnlessHeld(part.snapshotName(name), proof);
         done.add(part.name() + "/");

@@ -128,11 +128,9 @@ final class ZfsPull {
    * Destroys the new datasets and partial streams of generations whose transfer never completed.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    new ZfsReplicaLayout(pool)
-        .completePendingChanges(
-            epoch); // Pending renames must finish first, because until then the incoming dataset
-    // can contain parts
+    // Pending renames must finish first, because until then the incoming dataset can contain parts
     // of the replica.
+    new ZfsReplicaLayout(pool).completePendingChanges(epoch);
     ZfsDeletion deletion = new ZfsDeletion(pool);
     for (ZfsDatasetInfo part : interruptedReceives(pool)) {
       deletion.abortReceive(part);
@@ -160,9 +158,9 @@ final class ZfsPull {
         new ZfsReceive(pool, from, rest).receiveIncremental(part);
       } catch (
           DatasetException
-              e) { // Restart only if zfs send or zfs receive failed. After a broken connection, the
-        // transfer is
-        // resumed again.
+              // Restart only if zfs send or zfs receive failed. After a broken connection, the
+              // transfer is resumed again.
+              e) {
         log.warn(
             "Cannot resume the transfer of {}. Restarting it from the beginning: {}",
             part.name(),

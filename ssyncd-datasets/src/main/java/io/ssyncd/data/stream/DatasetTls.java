@@ -69,9 +69,8 @@ public final class DatasetTls {
     try {
       X509Certificate peerCertificate =
           (X509Certificate) socket.getSession().getPeerCertificates()[0];
-      peerCertificate
-          .checkValidity(); // Check the expiry explicitly, because resuming a TLS session skips
-      // certificate validation.
+      // Check the expiry explicitly, because resuming a TLS session skips certificate validation.
+      peerCertificate.checkValidity();
       MemberName peer = MemberName.of(peerCertificate);
       if (!peer.cluster().equals(self.cluster())) {
         throw new IOException(peer + " belongs to another cluster");
@@ -103,10 +102,8 @@ public final class DatasetTls {
 
   private SSLContext load() throws CredentialsException, GeneralSecurityException, IOException {
     Credentials credentials = Credentials.load(files, self);
-    KeyStore store =
-        KeyStore.getInstance(
-            "JKS"); // The key store exists only in memory. JKS is used because PKCS12 would take
-    // about a second.
+    // The key store exists only in memory. JKS is used because PKCS12 would take about a second.
+    KeyStore store = KeyStore.getInstance("JKS");
     store.load(null, null);
     store.setKeyEntry(
         "member",

@@ -323,12 +323,8 @@ final class FileSetPublisher {
       ready.forEach(next -> resumeDeferred(next, now.find(next.after())));
     }
     if (isIdle()) {
-      shared
-          .contents()
-          .unpin(
-              name,
-              "published"); // The contents are now either referenced by a version or no longer
-      // needed.
+      // The contents are now either referenced by a version or no longer needed.
+      shared.contents().unpin(name, "published");
     }
   }
 

@@ -123,9 +123,9 @@ final class FileSetRequestHandler {
       int maxBytes = response.remaining() - Short.BYTES;
       long size = shared.contents().blobs().size(hash);
       if (size > maxBytes || size < 0 && response.position() > 0) {
-        break; // Return what was read so far. The requester fetches the rest later, possibly from
-        // another
+        // Return what was read so far. The requester fetches the rest later, possibly from another
         // member.
+        break;
       }
       byte[] blob = shared.contents().blobs().read(hash, 0, maxBytes);
       response.putShort((short) blob.length).put(blob);

@@ -130,8 +130,8 @@ final class FileSetVersionInstaller {
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
-        reloadState.reset(); // The version that failed on this member was rolled back, so clear the
-        // failure.
+        // The version that failed on this member was rolled back, so clear the failure.
+        reloadState.reset();
       }
       failedVersion = 0;
       lagReason = wanted == null ? describeImpossibleRollback() : "";

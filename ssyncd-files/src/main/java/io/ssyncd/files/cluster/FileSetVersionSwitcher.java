@@ -114,9 +114,8 @@ final class FileSetVersionSwitcher {
             && !madeFromLiveDirectory
             && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
     if (duplicate && !preserveBase) {
-      memory.saveUnprovenVersion(
-          next.number()); // Persist this before the switch, so that it survives a crash during the
-      // switch.
+      // Persist this before the switch, so that it survives a crash during the switch.
+      memory.saveUnprovenVersion(next.number());
     }
     memory.recordSwitch(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;

@@ -329,12 +329,9 @@ final class FileSetWorker implements AutoCloseable {
   void scan(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
-    scannedVersion =
-        tree
-            .liveVersion(); // Record the version before scanning, so that a failed scan is retried
-                            // only
-    // when the tree's
+    // Record the version before scanning, so that a failed scan is retried only when the tree's
     // schedule says so.
+    scannedVersion = tree.liveVersion();
     digest = null;
     matchesLiveVersion = false;
     compared = false;
@@ -362,8 +359,8 @@ final class FileSetWorker implements AutoCloseable {
               + FileSetContext.errorMessage(e);
       if (depth
           == ScanDepth
-              .ALL_FILES) { // Mark the full scan as finished, so that a waiting caller receives the
-        // error.
+              // Mark the full scan as finished, so that a waiting caller receives the error.
+              .ALL_FILES) {
         lastFullScanManifest = null;
         readMs = now;
       }

@@ -102,9 +102,8 @@ final class LocalFileSets implements AutoCloseable {
     after.start();
     FileSet next = Objects.requireNonNull(configured.get(name));
     if (!next.equals(now)) {
-      reconfigure(
-          next); // Newer settings arrived during the restart and went to the old instance, so
-      // restart again.
+      // Newer settings arrived during the restart and went to the old instance, so restart again.
+      reconfigure(next);
     }
   }
 

@@ -112,8 +112,8 @@ final class OwnVersionTracker {
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = ownVersionBasedOn(versions, version.number());
       if (repair
-          != null) { // No rollback was possible and a later version replaced this one, so no edit
-        // was undone.
+          // No rollback was possible and a later version replaced this one, so no edit was undone.
+          != null) {
         return repair.state() == State.PROVEN;
       }
       FileSetVersion before = versions.find(version.base());

@@ -104,10 +104,8 @@ final class BlobFileIndex {
   private void indexFile(Path file) {
     try {
       for (Map.Entry<Hash, BlobLocation> each : readLocations(file).entrySet()) {
-        BlobLocation other =
-            locations.get(
-                each.getKey()); // Keep the known location if it is intact, because this file may
-        // hold a damaged duplicate.
+        // Keep the known location if it is intact, because this file may hold a damaged duplicate.
+        BlobLocation other = locations.get(each.getKey());
         if (other == null || !other.matchesHash(each.getKey())) {
           locations.put(each.getKey(), each.getValue());
           unverified.add(each.getKey());

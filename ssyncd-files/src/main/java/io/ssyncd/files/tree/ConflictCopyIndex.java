@@ -95,9 +95,8 @@ final class ConflictCopyIndex {
     Path next = file.resolveSibling("displaced.new");
     steps.beforeWrite("write displaced");
     AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
-    NativeFiles.syncFileSystem(
-        file); // Syncing the whole file system also makes the hard links of the conflict copies
-    // durable.
+    // Syncing the whole file system also makes the hard links of the conflict copies durable.
+    NativeFiles.syncFileSystem(file);
     loadedStat = FileStat.of(file);
     dirty = false;
   }

@@ -231,10 +231,9 @@ public final class DiskBlobStore implements BlobStore {
       try {
         files.compact(each);
       } catch (IOException e) {
-        failure =
-            e; // Continue, because on a full disk, compacting the other files frees the space that
-        // this
+        // Continue, because on a full disk, compacting the other files frees the space that this
         // file needs.
+        failure = e;
       }
       throttle.yieldIfBusy();
     }

@@ -260,9 +260,9 @@ public final class DiskFileSetTree implements LocalTree {
     boolean ready = next.equals(lastCheckedManifest);
     lastCheckedManifest = null;
     if (ready) {
-      return; // This manifest was just collected from the live directory and checked, so nothing
-      // needs
+      // This manifest was just collected from the live directory and checked, so nothing needs
       // staging.
+      return;
     }
     TreeRules.check(next.entries());
     Manifest selected = excludes.selectedEntries(next);

@@ -129,8 +129,9 @@ final class FileOwnerResolver {
     int bit = 0400;
     for (PosixFilePermission each :
         PosixFilePermission
-            .values()) { // The enum constants are in the order of the mode bits, starting with the
-      // owner's read bit.
+            // The enum constants are in the order of the mode bits, starting with the owner's read
+            // bit.
+            .values()) {
       if ((mode & bit) != 0) {
         all.add(each);
       }

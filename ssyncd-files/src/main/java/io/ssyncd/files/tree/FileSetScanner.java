@@ -245,16 +245,9 @@ final class FileSetScanner {
               "has the sticky bit, which is not replicated. Add the directory to exclude in the"
                   + " file set's configuration"));
     }
-    TreeEntry entry =
-        entry(
-            Type.DIRECTORY,
-            file,
-            path,
-            stat,
-            null,
-            null); // Read the directory's attributes first, because it may be deleted while its
-    // contents are
+    // Read the directory's attributes first, because it may be deleted while its contents are
     // scanned.
+    TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null);
     boolean hasAcl = PosixAcls.hasAccessAcl(file);
     int before = found.entries.size();
     try (SecureDirectoryStream<Path> inner =
@@ -278,10 +271,9 @@ final class FileSetScanner {
       FileSetScanResult found)
       throws IOException, RefusedException {
     if (stat.size() > TreeRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
-      found.unsupported.add(
-          path); // An open file that outgrows the size limit, such as a log, must not block the
-      // rest of the
+      // An open file that outgrows the size limit, such as a log, must not block the rest of the
       // file set.
+      found.unsupported.add(path);
       found.withheld.put(path, Cause.OPEN);
       return;
     }

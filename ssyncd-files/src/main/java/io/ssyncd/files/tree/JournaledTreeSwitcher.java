@@ -106,10 +106,9 @@ final class JournaledTreeSwitcher {
       if (held.version() == 0) {
         cause = Cause.FIRST_VERSION;
       } else if (unfinished != null) {
-        cause =
-            Cause.INTERRUPTED; // Do not merge, because the files of the interrupted switch would be
-        // mistaken for local
+        // Do not merge, because the files of the interrupted switch would be mistaken for local
         // edits.
+        cause = Cause.INTERRUPTED;
       } else if (isEmptied(held, live)) {
         cause = Cause.EMPTIED;
       }

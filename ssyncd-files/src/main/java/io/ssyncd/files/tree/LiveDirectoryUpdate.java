@@ -102,10 +102,8 @@ final class LiveDirectoryUpdate {
    * configuration may still refer to the old files.
    */
   void run() throws IOException {
-    NavigableSet<String> existingPaths =
-        new TreeSet<>(
-            Collections.reverseOrder()); // The reverse order puts a directory's contents before the
-    // directory itself.
+    // The reverse order puts a directory's contents before the directory itself.
+    NavigableSet<String> existingPaths = new TreeSet<>(Collections.reverseOrder());
     existingPaths.addAll(live.entries.keySet());
     existingPaths.addAll(live.unsupported);
     existingPaths.addAll(live.abandoned);
@@ -233,9 +231,9 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!wasCompleteAtScan(
-          entry)) { // A directory that was already correct at the scan has been deleted since, and
-        // that deletion
-        // is kept as an edit.
+          // A directory that was already correct at the scan has been deleted since, and that
+          // deletion is kept as an edit.
+          entry)) {
         installNewDirectory(entry);
       }
     } else if (!entry.equalsIgnoringTime(live.entries.get(entry.path()))) {
@@ -301,19 +299,18 @@ final class LiveDirectoryUpdate {
     if (!staged.has(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntry(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
-      current =
-          statOrNull(
-              path); // Read the attributes again, because the live file may have changed while the
-      // new one was
+      // Read the attributes again, because the live file may have changed while the new one was
       // written.
+      current = statOrNull(path);
     }
     if (current != null) {
       preserveIfEdited(path, current);
     } else if (found != null
         && found.type()
             == entry
-                .type()) { // The file was deleted after the scan, so report that the switch undoes
-      // the deletion.
+                // The file was deleted after the scan, so report that the switch undoes the
+                // deletion.
+                .type()) {
       conflictCopies.reportUndone(
           Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
       conflictCopies.sync();

@@ -74,10 +74,9 @@ final class StagedTree {
       throws IOException, RefusedException {
     createEmptyTempRoot(live);
     boolean stageAllFiles = programs.hasCheckCommand();
-    Set<String> same =
-        new HashSet<>(); // Files that equal the live ones are needed only for the check command,
-    // and are deleted
+    // Files that equal the live ones are needed only for the check command, and are deleted
     // afterwards.
+    Set<String> same = new HashSet<>();
     int written = 0;
     for (TreeEntry entry : next.entries()) {
       boolean differs = !entry.equalsIgnoringTime(live.entries.get(entry.path()));
@@ -209,11 +208,8 @@ final class StagedTree {
     owners.setOwnerAndMode(view, entry);
     if (entry.type() == Type.FILE) {
       FileTime modified = FileTime.fromMillis(entry.modifiedMs());
-      view.setTimes(
-          modified,
-          FileTime.from(Instant.now()),
-          null); // Pass both times, because Java otherwise makes an extra system call to read the
-      // missing one.
+      // Pass both times, because Java otherwise makes an extra system call to read the missing one.
+      view.setTimes(modified, FileTime.from(Instant.now()), null);
     }
   }
 

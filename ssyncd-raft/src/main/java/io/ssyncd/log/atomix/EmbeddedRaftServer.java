@@ -153,9 +153,8 @@ final class EmbeddedRaftServer {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             dependencies.ledgers().votes(),
             dependencies.guards());
-    OwnFiles.close(
-        config.directory()); // Atomix creates its files with permissions that let other users read
-    // them.
+    // Atomix creates its files with permissions that let other users read them.
+    OwnFiles.close(config.directory());
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());
     context.setSessionTimeout(tuning.sessionTimeout());

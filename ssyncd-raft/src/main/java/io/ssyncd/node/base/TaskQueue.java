@@ -87,11 +87,9 @@ public final class TaskQueue {
     }
     List<Runnable> waiting = new ArrayList<>();
     thread.getQueue().drainTo(waiting);
-    waiting.forEach(
-        Runnable
-            ::run); // The drained tasks were cancelled and failed without doing their work, so only
-    // the final
+    // The drained tasks were cancelled and failed without doing their work, so only the final
     // action remains.
+    waiting.forEach(Runnable::run);
     thread.execute(finalAction);
     thread.shutdown();
   }

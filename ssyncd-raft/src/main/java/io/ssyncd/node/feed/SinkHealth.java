@@ -214,8 +214,8 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              .equals(now)) { // The status is unchanged, so no other write has finished during the
-        // scan.
+              // The status is unchanged, so no other write has finished during the scan.
+              .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }
     }

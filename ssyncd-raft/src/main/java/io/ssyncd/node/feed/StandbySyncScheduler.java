@@ -151,13 +151,9 @@ public final class StandbySyncScheduler implements TableListener {
       String why = local.standby().isSupported() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
-        local
-            .health()
-            .resetIfInState(
-                SinkState
-                    .FAILED); // While writes are paused, the warning not-kept-current replaces the
-        // failure state. Emptied
+        // While writes are paused, the warning not-kept-current replaces the failure state. Emptied
         // sinks are still tracked.
+        local.health().resetIfInState(SinkState.FAILED);
       }
       feed.onEmptied(local.sink().pollEmptiedScopes(), now);
       if (why == null && feed.isDue(now) && budget.isAvailable(now)) {
@@ -207,9 +203,9 @@ public final class StandbySyncScheduler implements TableListener {
     CancellableTask<List<ScopeReport>> write =
         feed.write(table, new StandbySyncFence(feed, serving), serving);
     if (!following) {
-      write.stop(); // Another thread changed the role before the write was registered, so the write
-      // had to be
-      // cancelled above.
+      // Another thread changed the role before the write was registered, so the write must be
+      // cancelled here.
+      write.stop();
     }
     var unused =
         write

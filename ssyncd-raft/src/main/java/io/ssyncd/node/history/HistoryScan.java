@@ -162,9 +162,9 @@ final class HistoryScan {
     }
     Map<SessionKey, SessionRecord> restoredRecords = restoring;
     if (restoredRecords == null || !entry.request().equals(restore)) {
-      return; // Entries of a restore that began before the log's first index, or that was
-      // superseded, were
-      // skipped above.
+      // Entries of a restore that began before the log's first index, or that was superseded, are
+      // skipped.
+      return;
     }
     if (step instanceof Entry.RestoreStep.Part part) {
       for (Mutation mutation : part.records()) {

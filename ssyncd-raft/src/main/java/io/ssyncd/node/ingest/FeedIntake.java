@@ -181,9 +181,9 @@ public final class FeedIntake implements Intake {
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
         Mutation mutation = next.next();
         if (!readable.test(kindOf(mutation))) {
-          break; // An unsupported kind stops the loop above, because all changes from one source
-          // have the
-          // same kind.
+          // An unsupported kind stops the loop, because all changes from one source have the same
+          // kind.
+          break;
         }
         if (!(mutation instanceof Mutation.Put put) || admissionFilter.test(put.session())) {
           if (!limits.tryAdmit(mutation)) {

@@ -174,9 +174,8 @@ public final class IngestBatcher {
     thread.execute(
         () -> {
           drains.add(new DrainRequest(intake, done));
-          proposeNextBatch(); // A handover waits for the drain, so the call above skips the pause
-                              // between
-          // batches.
+          // A handover waits for the drain, so this call skips the pause between batches.
+          proposeNextBatch();
           completeDrainRequests();
         });
     return done;

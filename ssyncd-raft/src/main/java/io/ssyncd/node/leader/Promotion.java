@@ -335,10 +335,8 @@ public final class Promotion {
    */
   public void tick(LogStatus status, boolean here) {
     if (leads && isElectedWithoutPromotion() && !mustNotLead.getAsBoolean() && !gate.isClosed()) {
-      publishState(
-          NodeState
-              .FOLLOWER); // Maintenance mode ended before another member took over, so start the
-      // promotion now.
+      // Maintenance mode ended before another member took over, so start the promotion now.
+      publishState(NodeState.FOLLOWER);
       startPromotion();
     }
     gate.update(status, here);

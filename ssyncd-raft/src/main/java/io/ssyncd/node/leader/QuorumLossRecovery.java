@@ -230,9 +230,8 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    servedBeforeCluster =
-        false; // Sessions created from now on are unreplicated, even if the cluster already holds
-    // records.
+    // Sessions created from now on are unreplicated, even if the cluster already holds records.
+    servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.with(
             "This member is serving clients without a quorum. New sessions will be replicated when"

@@ -155,10 +155,8 @@ public final class NodeEventDispatcher {
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onStateChanged() {
     if (parts.promotion.isLeader()) {
-      lastLeader =
-          parts.config
-              .name(); // The leader is recorded above, because the periodic check could miss a
-      // short term.
+      // The leader is recorded here, because the periodic check could miss a short term.
+      lastLeader = parts.config.name();
     }
     parts.changes.checkState();
     trackLeaderChange(parts.raft.status());
@@ -256,10 +254,9 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     copyConfigDigestsFromLeader();
-    parts.readiness
-        .update(); // Publish directly after the update, because the handover hold-down assumes that
-    // status
+    // Publish directly after the update, because the handover hold-down assumes that status
     // messages are current when sent.
+    parts.readiness.update();
     parts.announcer.publish();
     parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));
     parts.digests.tick(leads);

@@ -21,10 +21,9 @@ public final class MemberDifferences {
   /** Returns a warning that lists each difference in membership, or empty if there is none. */
   public static Optional<Warning> warning(LogConfig config, List<LogMember> members) {
     if (config.pairing().isPresent()) {
-      return Optional
-          .empty(); // Pair mode has no configured member list, so the comparison below applies only
-      // to
+      // Pair mode has no configured member list, so the comparison below applies only to
       // configuration files.
+      return Optional.empty();
     }
     SortedMap<String, LogMember> actualMembers = new TreeMap<>();
     members.forEach(member -> actualMembers.put(member.name(), member));

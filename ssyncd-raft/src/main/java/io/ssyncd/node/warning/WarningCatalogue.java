@@ -24,8 +24,9 @@ import java.util.Optional;
  * text is private.
  */
 @SuppressWarnings(
-    "ImmutableEnumChecker") // The ImmutableEnumChecker warning is suppressed because the field list
-// is an immutable List.of.
+    // The ImmutableEnumChecker warning is suppressed because the field list is an immutable
+    // List.of.
+    "ImmutableEnumChecker")
 public enum WarningCatalogue {
   NO_QUORUM(
       WarningTopic.CLUSTER,

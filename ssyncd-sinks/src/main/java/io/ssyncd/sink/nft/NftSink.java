@@ -134,9 +134,8 @@ public final class NftSink implements SessionSink {
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
-      List<ScopeReport> unused =
-          write(order); // Entries of xt_recent tables must be converted to map elements, which
-      // requires a full write.
+      // Entries of xt_recent tables must be converted to map elements, which requires a full write.
+      List<ScopeReport> unused = write(order);
       return;
     }
     Map<Scope, List<SessionRecord>> byMap =

@@ -147,8 +147,9 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
         decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::onFrame);
         if (!handshakeDone
             && decoder.offset()
-                > 0) { // The first frame was the sync request, because any other frame closes the
-          // connection.
+                // The first frame was the sync request, because any other frame closes the
+                // connection.
+                > 0) {
           handshakeDone = true;
           socket.setSoTimeout(0);
         }

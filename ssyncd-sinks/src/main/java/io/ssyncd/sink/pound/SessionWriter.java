@@ -98,11 +98,8 @@ final class SessionWriter {
     }
     buffer.clear();
     sent += chunk.size();
-    remaining =
-        Math.max(
-            1,
-            all - sent); // Report at least one remaining session, because Pound has yet to process
-    // this chunk.
+    // Report at least one remaining session, because Pound has yet to process this chunk.
+    remaining = Math.max(1, all - sent);
     chunk.clear();
     if (order.routine() && sent < all) {
       pound.awaitTaken();

@@ -60,10 +60,9 @@ public final class IpForwardingSettings {
       }
       return false;
     } catch (NoSuchFileException e) {
-      return !Files.isDirectory(
-          net); // If a sandbox hides all network settings, assume that forwarding is enabled.
-      // Otherwise
-      // this IP version is disabled.
+      // If a sandbox hides all network settings, assume that forwarding is enabled. Otherwise this
+      // IP version is disabled.
+      return !Files.isDirectory(net);
     }
   }
 

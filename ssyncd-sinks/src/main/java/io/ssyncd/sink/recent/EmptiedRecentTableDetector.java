@@ -79,8 +79,8 @@ final class EmptiedRecentTableDetector {
     try {
       return table.knownRows() > 0 && tables.files().isEmpty(table.name());
     } catch (NoSuchFileException e) {
-      return false; // A missing table is not reported now. It will be found empty when it is
-      // re-created.
+      // A missing table is not reported now. It will be found empty when it is re-created.
+      return false;
     } catch (IOException e) {
       // The next write hits the same error and reports it.
       log.debug(

@@ -118,9 +118,8 @@ final class RecentReadiness implements ReadinessPoller.Check {
 
   private Readiness readinessForMissingTable(String name, boolean allMissing) {
     if (tables.isElsewhere(name)) {
-      return Readiness
-          .READY; // This table's entries are written to an nftables map, which has its own
-      // readiness check.
+      // This table's entries are written to an nftables map, which has its own readiness check.
+      return Readiness.READY;
     }
     if (!tables.selects(name)) {
       return Readiness.notReady("recent.tables does not include the replicated table " + name)

@@ -139,9 +139,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     try {
       sweep();
     } catch (InterruptedException e) {
-      Thread.currentThread()
-          .interrupt(); // The interrupt means that the scheduler was closed, so no further sweep is
-      // scheduled.
+      // The interrupt means that the scheduler was closed, so no further sweep is scheduled.
+      Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
       log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);
     }

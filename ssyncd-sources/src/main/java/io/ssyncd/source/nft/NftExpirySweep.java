@@ -57,8 +57,9 @@ final class NftExpirySweep {
   private void sweepMap(Scope scope, long nowMs) {
     NftMapTracker map = registry.get(scope.name());
     if (map != null && !map.hasCompletedScan()) {
-      return; // Wait for the map's first scan, because the kernel may have newer versions of these
+      // Wait for the map's first scan, because the kernel may have newer versions of these
       // elements.
+      return;
     }
     for (SessionRecord record : reporter.table().records(scope)) {
       if (reporter.isDropped() || reporter.isSilent()) {

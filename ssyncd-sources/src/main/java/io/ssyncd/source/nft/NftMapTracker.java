@@ -167,10 +167,9 @@ final class NftMapTracker {
    */
   synchronized boolean onElementSeen(Element element, long clockSetbackMs) {
     if (element.endMs() == 0) {
-      permanentElements++; // An element without an expiry is configuration. It is not marked as
-                           // seen, so
-      // any record of
+      // An element without an expiry is configuration. It is not marked as seen, so any record of
       // it is deleted after the scan.
+      permanentElements++;
       return false;
     }
     long endMs = element.endMs() + clockSetbackMs;

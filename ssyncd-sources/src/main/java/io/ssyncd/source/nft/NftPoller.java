@@ -261,8 +261,8 @@ final class NftPoller implements Runnable {
       registry.markStale();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
-      closeMaps(); // The socket was closed because unread responses may remain in it after an
-                   // error.
+      // The socket was closed because unread responses may remain in it after an error.
+      closeMaps();
       schedule.skip(name, System.nanoTime());
       if (health.warn(
           WarningCatalogue.TABLE_UNREADABLE.code(),

@@ -47,10 +47,8 @@ final class NftRuleTextParser {
     in.hasRules |= !text.isEmpty() && !text.equals("comment");
     MAP.matcher(text).results().forEach(found -> in.maps.add(found.group(1)));
     TARGET.matcher(text).results().forEach(found -> in.targets.add(found.group(1)));
-    in.unknownTargets |=
-        text.contains(
-            "vmap @"); // The targets of a named verdict map are unknown, because {@code nft -t}
-    // omits its elements.
+    // The targets of a named verdict map are unknown, because {@code nft -t} omits its elements.
+    in.unknownTargets |= text.contains("vmap @");
     in.snat |= SNAT.matcher(text).find();
     Matcher dnat = DNAT.matcher(text);
     if (dnat.find()) {

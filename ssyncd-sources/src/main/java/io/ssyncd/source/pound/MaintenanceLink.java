@@ -109,20 +109,16 @@ public final class MaintenanceLink {
     AppliedOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
-      List<String> unused =
-          bringAbout(
-              farm); // The overrides could not be applied when this Pound was written, so the call
-      // above retried
-      // them.
+      // The overrides could not be applied when this Pound was written, so this call retries them.
+      List<String> unused = bringAbout(farm);
       return;
     }
     try {
       PoundOverrides now = PoundOverrides.of(farm, poundctl.readDisabledState());
       if (link.currentConnection()
-          == connection) { // Use the result only if the connection is unchanged, because a
-                           // restarted
-        // Pound may otherwise
-        // have responded.
+          // Use the result only if the connection is unchanged, because a restarted Pound may
+          // otherwise have responded.
+          == connection) {
         learn(now.encode());
         applied = new AppliedOverrides(link.lastProcess(), now.encode());
       }

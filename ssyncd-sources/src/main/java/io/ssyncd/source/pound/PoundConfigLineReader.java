@@ -163,9 +163,8 @@ final class PoundConfigLineReader {
     try (InputStream in = Files.newInputStream(file)) {
       recordFileTimes(file);
       content = in.readNBytes(MAX_FILE_BYTES + 1);
-      recordFileTimes(
-          file); // The times are read again because the file may have been modified during the
-      // read.
+      // The times are read again because the file may have been modified during the read.
+      recordFileTimes(file);
     } catch (IOException e) {
       throw new FarmConfigException(from + ": " + file + " cannot be read: " + reason(e));
     }

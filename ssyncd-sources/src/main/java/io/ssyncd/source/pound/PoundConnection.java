@@ -335,8 +335,8 @@ public final class PoundConnection {
       asked = true;
     } finally {
       if (!asked) {
-        dump = null; // The request was not sent, so the silence must not be mistaken for an empty
-        // dump.
+        // The request was not sent, so the silence must not be mistaken for an empty dump.
+        dump = null;
       }
     }
     if (!sender.isOpen()) {

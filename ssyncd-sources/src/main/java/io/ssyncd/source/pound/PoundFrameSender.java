@@ -72,9 +72,8 @@ final class PoundFrameSender {
   /** Stops sending. No data is sent after this method returns. */
   void close() {
     open = false;
-    sendLock
-        .lock(); // Taking the lock waits for a write in progress, which returns within the socket
-    // timeout.
+    // Taking the lock waits for a write in progress, which returns within the socket timeout.
+    sendLock.lock();
     sendLock.unlock();
   }
 

@@ -259,8 +259,8 @@ public final class PoundLink implements AutoCloseable {
     while (!closing) {
       boolean completedDump = false;
       try {
-        farm.refresh(); // The socket's path and expected owner come from pound.cfg, which was just
-        // read again.
+        // The socket's path and expected owner come from pound.cfg, which was just read again.
+        farm.refresh();
         path = config.socket(farm.nameInPound());
         completedDump = readUntilDisconnected(PoundSocket.connect(path));
       } catch (LinkException e) {
@@ -356,10 +356,9 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      return consecutiveFailures
-          > 1; // Reconnect after the first failure only. That restores the events if another
-      // program's
+      // Reconnect after the first failure only. That restores the events if another program's
       // connection had stopped them.
+      return consecutiveFailures > 1;
     }
     if (dump.proves()) {
       eventStreamCheck.recordSuccess();

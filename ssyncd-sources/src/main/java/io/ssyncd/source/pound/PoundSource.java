@@ -263,8 +263,8 @@ public final class PoundSource implements SessionSource {
     if (run == null || to == null) {
       return;
     }
-    relabel(); // Relabelling runs first, so that newer local sessions overwrite the relabelled
-    // ones.
+    // Relabelling runs first, so that newer local sessions overwrite the relabelled ones.
+    relabel();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
       HttpSession known = naming.findReplicated(table, key);

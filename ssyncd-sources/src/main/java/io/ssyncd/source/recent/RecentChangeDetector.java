@@ -114,12 +114,9 @@ final class RecentChangeDetector {
 
   private boolean handleMissingAtFirstScan(List<CachedRecentRow> absent) {
     if (table.isTruth()) {
-      absent.forEach(
-          gone ->
-              gone.missedScans =
-                  0); // Restart the count, because deletions that an earlier poller published may
-      // not have been
+      // Restart the count, because deletions that an earlier poller published may not have been
       // committed.
+      absent.forEach(gone -> gone.missedScans = 0);
       return handleMissingRows(absent);
     }
     absent.forEach(gone -> table.rows.remove(gone.row.address()));

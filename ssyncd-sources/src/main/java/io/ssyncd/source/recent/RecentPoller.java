@@ -271,9 +271,8 @@ final class RecentPoller implements Runnable {
       health.look();
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (table.isGone()) {
-        presence
-            .invalidate(); // Discard the scan, because its rows may come from both the old and a
-        // re-created table.
+        // Discard the scan, because its rows may come from both the old and a re-created table.
+        presence.invalidate();
         schedule.busy(name, System.nanoTime());
         return;
       }

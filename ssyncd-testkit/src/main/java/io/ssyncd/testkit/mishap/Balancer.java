@@ -147,10 +147,8 @@ final class Balancer implements AutoCloseable {
   /** Stops keepalived with SIGTERM, so that it releases the VIP. */
   void stopKeepalived() {
     if (keepalivedRuns) {
-      keepalivedProcesses()
-          .forEach(
-              Signals::resume); // Send SIGCONT as systemd does, so that a suspended keepalived can
-      // handle SIGTERM.
+      // Send SIGCONT as systemd does, so that a suspended keepalived can handle SIGTERM.
+      keepalivedProcesses().forEach(Signals::resume);
       keepalived.stop();
       keepalivedRuns = false;
     }

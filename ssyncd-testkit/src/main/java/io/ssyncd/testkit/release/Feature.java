@@ -17,8 +17,8 @@ public enum Feature {
   private final String description;
 
   @SuppressWarnings(
-      "ImmutableEnumChecker") // The warning is suppressed because the list comes from List.of and
-  // is immutable.
+      // The warning is suppressed because the list comes from List.of and is immutable.
+      "ImmutableEnumChecker")
   private final List<String> programs;
 
   Feature(String description, String... programs) {

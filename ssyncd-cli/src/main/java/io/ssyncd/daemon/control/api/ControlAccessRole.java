@@ -83,8 +83,8 @@ public enum ControlAccessRole {
       Object user = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
       return user.equals(0) || user.equals(Files.getAttribute(mainSocket, "unix:uid"));
     } catch (IOException e) {
-      return false; // The socket is missing or inaccessible. The connection attempt will report the
-      // exact error.
+      // The socket is missing or inaccessible. The connection attempt will report the exact error.
+      return false;
     }
   }
 }

@@ -152,8 +152,8 @@ final class ControlSocketFile {
       return;
     }
     if (!Files.getOwner(directory).equals(Files.getOwner(Path.of("/proc/self")))) {
-      return; // The daemon does not own the directory. A later check warns if the socket is
-      // unreachable.
+      // The daemon does not own the directory. A later check warns if the socket is unreachable.
+      return;
     }
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;
     Files.setAttribute(directory, "unix:mode", mode | OTHERS_EXECUTE);

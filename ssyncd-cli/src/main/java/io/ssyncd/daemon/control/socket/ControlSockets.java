@@ -56,10 +56,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
       } catch (IOException e) {
-        log.warn(
-            "{}",
-            e.getMessage()); // A warning is enough, because the daemon does not use this socket
-        // path.
+        // A warning is enough, because the daemon does not use this socket path.
+        log.warn("{}", e.getMessage());
       }
     }
   }

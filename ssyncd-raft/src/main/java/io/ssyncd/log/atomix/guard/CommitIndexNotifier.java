@@ -98,8 +98,8 @@ public final class CommitIndexNotifier {
         .withPrevLogIndex(index)
         .withPrevLogTerm(context.getTerm())
         .withEntries(
-            Collections.emptyList()) // This list class is registered with Kryo, unlike the one that
-        // List.of() returns.
+            // This list class is registered with Kryo, unlike the one that List.of() returns.
+            Collections.emptyList())
         .withCommitIndex(index)
         .build();
   }

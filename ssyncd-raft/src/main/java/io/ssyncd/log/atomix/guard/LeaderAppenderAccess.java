@@ -36,8 +36,8 @@ final class LeaderAppenderAccess {
       commitMethod.invoke(appenderField.get(roleField.get(context)));
     } catch (InvocationTargetException e) {
       if (e.getCause() instanceof Error error) {
-        throw error; // Propagate errors unchanged, because a halted member signals the halt with an
-        // Error.
+        // Propagate errors unchanged, because a halted member signals the halt with an Error.
+        throw error;
       }
       throw new IllegalStateException(e.getCause());
     } catch (IllegalAccessException e) {

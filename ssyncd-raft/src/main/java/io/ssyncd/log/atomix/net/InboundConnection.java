@@ -175,9 +175,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && hello.isJoinRequest()) {
-      refused = true; // Setting the flag above makes the handshake timer close this join connection
-      // without logging
-      // a warning.
+      // Setting this flag makes the handshake timer close this join connection without logging a
+      // warning.
+      refused = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
       context

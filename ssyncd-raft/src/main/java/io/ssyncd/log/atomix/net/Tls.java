@@ -95,9 +95,9 @@ public final class Tls {
           applyCommonSettings(
                   SslContextBuilder.forClient().keyManager(credentials.key(), chain), credentials)
               .endpointIdentificationAlgorithm(
-                  null) // Disable Netty 4.2's host name verification, because certificates name
-              // members and
-              // not hosts.
+                  // Disable Netty 4.2's host name verification, because certificates name members
+                  // and not hosts.
+                  null)
               .build(),
           generation);
     } catch (SSLException e) {

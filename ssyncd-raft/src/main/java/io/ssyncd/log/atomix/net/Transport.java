@@ -106,9 +106,9 @@ public final class Transport {
   }
 
   @SuppressWarnings(
-      "deprecation") // NioEventLoopGroup is deprecated in Netty 4.2, but its replacement is missing
-  // in Netty 4.1,
-  // which many embedding programs use.
+      // NioEventLoopGroup is deprecated in Netty 4.2, but its replacement is missing in Netty 4.1,
+      // which many embedding programs use.
+      "deprecation")
   private Transport(
       TransportIdentity identity,
       List<AddressRange> allow,

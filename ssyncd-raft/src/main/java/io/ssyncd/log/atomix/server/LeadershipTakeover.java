@@ -120,11 +120,9 @@ public final class LeadershipTakeover {
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
       return failUnavailable("an election is in progress");
     }
-    context.transition(
-        RaftServer.Role
-            .CANDIDATE); // Becoming a candidate starts a new term without a leader, so the next
-    // known leader is the
+    // Becoming a candidate starts a new term without a leader, so the next known leader is the
     // election's winner.
+    context.transition(RaftServer.Role.CANDIDATE);
     return awaitLeader(deadlineNanos)
         .thenComposeAsync(this::checkElectionResult, context.getThreadContext());
   }

@@ -26,11 +26,9 @@ public final class IndexedRaftLog extends RaftLog {
   }
 
   private IndexedRaftLog(RaftLog log, SegmentedJournal<RaftLogEntry> journal) {
-    super(
-        journal,
-        false); // The flushOnCommit argument is irrelevant, because only the inherited writer uses
-    // it and this
+    // The flushOnCommit argument is irrelevant, because only the inherited writer uses it and this
     // class never uses that writer.
+    super(journal, false);
     this.log = log;
     this.journal = journal;
   }
