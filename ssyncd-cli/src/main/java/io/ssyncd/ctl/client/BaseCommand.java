@@ -1,6 +1,7 @@
 package io.ssyncd.ctl.client;
 
 import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
@@ -10,6 +11,7 @@ import picocli.CommandLine.Spec;
  * root command to a subcommand at any depth. The root command must be a {@link
  * CliContext.Provider}.
  */
+@Command
 public abstract class BaseCommand implements Callable<Integer> {
   @Spec private CommandSpec spec = CommandSpec.create();
 
