@@ -42,7 +42,7 @@ class HelpTest {
       assertThat(each.getValue().getAnnotation(Command.class).name()).isEqualTo(each.getKey());
     }
     assertThat(Main.class.getAnnotation(Command.class).subcommands())
-        .as("verbs are named in Topic, and read only when they are wanted")
+        .as("CommandGroup names the commands, which are loaded only when needed")
         .isEmpty();
   }
 

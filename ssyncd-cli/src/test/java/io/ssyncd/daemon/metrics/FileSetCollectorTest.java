@@ -57,8 +57,8 @@ class FileSetCollectorTest {
                 switch (method.getName()) {
                   case "status" -> List.of(status());
                   case "counters" -> new TreeMap<>(counters);
-                  case "displaced" -> new TreeMap<>(Map.of("web", 2));
-                  case "withheld" ->
+                  case "conflictCopyCounts" -> new TreeMap<>(Map.of("web", 2));
+                  case "withheldPaths" ->
                       new TreeMap<>(
                           Map.of(
                               "web",
