@@ -32,8 +32,8 @@ final class BenchmarkResults {
   }
 
   /**
-   * Writes the median of each measurement to the JSON object, and the individual values to its
-   * {@code rounds} field.
+   * Writes the median of each measurement to the JSON object, and the individual values to the
+   * object's {@code rounds} field.
    */
   void write(ObjectNode to) {
     values.keySet().forEach(name -> to.put(name, rounded(median(name))));

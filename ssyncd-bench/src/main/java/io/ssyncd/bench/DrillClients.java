@@ -19,8 +19,8 @@ import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 
 /**
- * The HTTP clients of all farms in the Pound drill. Tracks the backend that each client reached
- * last.
+ * The HTTP clients of all farms in {@link PoundDrill}, the failover test with real Pound processes.
+ * Tracks the backend that each client reached last.
  */
 final class DrillClients {
   static final int CLIENTS_PER_SERVICE = 100;

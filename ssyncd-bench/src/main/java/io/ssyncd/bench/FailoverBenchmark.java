@@ -20,8 +20,8 @@ final class FailoverBenchmark {
   private static final int REQUIRED_RESPONSES = 150;
 
   /**
-   * The client timeout is short, so that a gap between responses measures the outage and not a
-   * waiting client.
+   * The timeout of each client request. It is short, so that a gap between responses measures the
+   * outage and not the time that a client spends waiting.
    */
   private static final Duration CLIENT_TIMEOUT = Duration.ofMillis(250);
 

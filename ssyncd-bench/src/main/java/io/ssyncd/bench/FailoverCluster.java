@@ -167,8 +167,8 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Writes all sessions directly into every Pound, from which the daemons ingest them after their
-   * start.
+   * Writes all sessions directly into every Pound. The daemons read and replicate these sessions
+   * when they start.
    */
   private void preloadSessions() throws IOException, InterruptedException {
     long now = System.currentTimeMillis() / 1000;
@@ -211,8 +211,8 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Returns whether the standby has replicated all sessions and, if its release supports standby
-   * sync, has written them to its Pound and verified them.
+   * Returns whether the standby has replicated all sessions. If its release writes sessions to
+   * Pound while it is a follower, that write must also be complete and verified.
    */
   private boolean isStandbyInSync(DaemonMember standby) {
     return standby

@@ -19,9 +19,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Times the life of a btrfs dataset of many small files with default settings: the start, the first
- * copy, a small change, a planned handover, a failover, and the return of the killed member. The
- * contents are verified between the timed phases.
+ * Times the main operations on a replicated btrfs dataset of many small files, with default
+ * settings: starting replication, the first copy, a small change, a planned handover, a failover,
+ * and the return of the killed member. The contents are verified between the timed phases.
  */
 final class LargeDatasetBenchmark {
   private static final String SET = "bench";
@@ -31,7 +31,7 @@ final class LargeDatasetBenchmark {
   private static final int CHANGED_FILES = 100;
   private static final Duration TIMEOUT = Duration.ofMinutes(10);
 
-  /** The unit of the CPU times in /proc/PID/stat. */
+  /** The number of clock ticks per second, the unit of the CPU times in /proc/PID/stat. */
   private static final double TICKS_PER_SECOND = 100;
 
   private final DaemonCluster cluster;
@@ -48,7 +48,10 @@ final class LargeDatasetBenchmark {
     this.rounds = rounds;
   }
 
-  /** Runs {@code count} rounds. The number of files is rounded up to whole directories. */
+  /**
+   * Runs the benchmark {@code count} times. The number of files is rounded up to a multiple of the
+   * files per directory.
+   */
   static void run(Path directory, int files, int count, ObjectNode out) throws IOException {
     int directories = (files + FILES_PER_DIRECTORY - 1) / FILES_PER_DIRECTORY;
     long diskBytes = (1L << 30) + 3L * files * FILE_BYTES;
@@ -74,7 +77,8 @@ final class LargeDatasetBenchmark {
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.onLoopback(disks.size())) {
       DataHost disk = disks.get(hosts.size());
-      // Otherwise each verification would change the access time of every file.
+      // Mount with noatime, because each checksum verification would otherwise change the access
+      // time of every file.
       runShell(disk, "mount -o remount,noatime \"$PWD\"");
       spec.addMemberConfigLine(
           MEMBERS.get(hosts.size()),
@@ -142,7 +146,9 @@ final class LargeDatasetBenchmark {
     rounds.add("firstCopyElections", (double) (term() - term));
   }
 
-  /** Overwrites some files of the live dataset and returns its new checksum. */
+  /**
+   * Overwrites some files in the leader's writable dataset and returns the dataset's new checksum.
+   */
   private String overwriteFiles(DaemonMember live) {
     writeFiles(live, "d0", CHANGED_FILES);
     return checksum(live, "live");

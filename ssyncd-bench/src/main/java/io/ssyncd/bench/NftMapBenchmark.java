@@ -14,10 +14,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Measures the CPU time that two balancers spend on a large nftables map: to ingest and replicate
- * its elements, to write them to the standby's kernel and verify them, and to poll the unchanged
- * map. For comparison, it also measures writing and listing the map with the {@code nft} tool.
- * Requires root.
+ * Measures the CPU time that two balancers spend on a large nftables map: to read and replicate its
+ * elements, to write them to the standby's kernel and verify them, and to poll the unchanged map.
+ * For comparison, it also measures writing and listing the map with the {@code nft} tool. Requires
+ * root.
  */
 final class NftMapBenchmark {
   private static final int ELEMENTS = 100_000;

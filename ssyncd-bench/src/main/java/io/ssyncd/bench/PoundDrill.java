@@ -58,8 +58,8 @@ public final class PoundDrill {
   }
 
   /**
-   * Runs the drill. The arguments are the path of the Pound binary and, optionally, the names of
-   * the cases to run. The default is all cases.
+   * Runs the failover test. The arguments are the path of the Pound binary and, optionally, the
+   * names of the cases to run. The default is all cases.
    */
   public static void main(String[] args) throws IOException, InterruptedException {
     List<FarmChange> all = FarmChange.all("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);

@@ -7,7 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Collects and prints which clients changed backends at each step of the Pound drill. */
+/**
+ * Collects and prints which clients changed backends at each step of {@link PoundDrill}, the
+ * failover test with real Pound processes.
+ */
 final class PoundDrillReport {
   private static final int EXAMPLES = 3;
 
@@ -16,7 +19,7 @@ final class PoundDrillReport {
   private final List<Step> steps = new ArrayList<>();
 
   /**
-   * The result of one drill step, after which the clients repeated their requests.
+   * The clients that changed backends after one test step, such as a Pound restart or a failover.
    *
    * @param testedFarms the farms whose clients sent requests
    */

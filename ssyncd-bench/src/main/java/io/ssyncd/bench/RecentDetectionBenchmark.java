@@ -20,8 +20,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Measures the time from a new client's first packet, sent between two network namespaces, until
- * its xt_recent entry is ingested. The poll interval is one second. The benchmark runs once with
- * conntrack events and once with polling alone.
+ * ssyncd has detected the client's xt_recent entry. The poll interval is one second. The benchmark
+ * runs once with conntrack events and once with polling alone.
  */
 final class RecentDetectionBenchmark {
   private static final int CLIENTS = 60;

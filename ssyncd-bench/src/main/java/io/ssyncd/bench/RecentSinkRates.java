@@ -27,9 +27,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures how many xt_recent entries per second are written to the kernel during a promotion,
- * including the initial scan, planning and verification. Each entry gets one timestamp that is
- * newer than the existing ones.
+ * Measures how many xt_recent entries per second a new leader writes to the kernel, including the
+ * initial table scan, the planning of the writes and their verification. Each entry gets one
+ * timestamp that is newer than the existing ones.
  */
 public final class RecentSinkRates {
   private static final int TABLES = 100;
@@ -125,8 +125,8 @@ public final class RecentSinkRates {
    * rate.
    */
   private Rate measureWrite() throws IOException, InterruptedException {
-    // Sleep past the kernel tick of the previous write and the tolerance within which timestamps
-    // count as equal.
+    // Sleep so that the new timestamps count as newer than those of the previous write, despite the
+    // kernel tick length and the comparison tolerance.
     TimeUnit.MILLISECONDS.sleep(25);
     cluster = new TableIntake();
     long now = System.currentTimeMillis();

@@ -10,8 +10,9 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Measures the longest gap between two events in any member's {@code watch} stream, while the
- * leader's Pound creates one session per millisecond.
+ * Measures the longest pause in replication while the leader's Pound creates one session per
+ * millisecond. A pause is the gap between two events in any member's {@code ssyncdctl watch}
+ * stream.
  */
 final class ReplicationGapMonitor implements AutoCloseable {
   private static final int RATE = 1_000;

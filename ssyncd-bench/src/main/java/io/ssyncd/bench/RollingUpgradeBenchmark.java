@@ -15,7 +15,7 @@ import java.util.List;
  * last.
  */
 final class RollingUpgradeBenchmark {
-  /** The timeout of each client request. It is stricter than that of a browser. */
+  /** The timeout of each client request. It is shorter than a browser's timeout. */
   private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(10);
 
   private final Path directory;

@@ -19,7 +19,10 @@ import java.util.stream.Stream;
  * the times cover only ssyncd.
  */
 final class SessionScalingBenchmark {
-  /** At most this many of the sessions added for each size are timed. */
+  /**
+   * When the cluster is filled to the next size, the replication rate is measured over at most this
+   * many of the last added sessions.
+   */
   private static final int MAX_TIMED_SESSIONS = 50_000;
 
   private static final double MB = 1 << 20;
@@ -110,8 +113,8 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Times a Raft snapshot on all members while sessions arrive at a steady rate. A purge triggers
-   * the snapshot.
+   * Times a Raft snapshot on all members while sessions arrive at a steady rate. The {@code purge}
+   * command triggers the snapshot.
    */
   private static void measureSnapshot(
       DaemonCluster cluster, DaemonMember leader, int size, ObjectNode out) throws IOException {

@@ -48,7 +48,7 @@ public final class SystemBench {
     SystemBench bench = new SystemBench(directory);
     bench.run(args.length == 0 ? "rates,latency" : args[0]);
     System.out.println(JSON.writerWithDefaultPrettyPrinter().writeValueAsString(bench.out));
-    // This is not in a finally block, because a cleanup error would hide the original exception.
+    // Cleanup is not in a finally block, because a cleanup error would hide the original exception.
     // After a failure, scripts/bench deletes the directory.
     deleteRecursively(directory);
     System.exit(bench.passed ? 0 : 1);
@@ -135,7 +135,10 @@ public final class SystemBench {
     return TLS ? spec.tls() : spec;
   }
 
-  /** Builds a cluster whose standbys write sessions to Pound only on promotion. */
+  /**
+   * Builds a cluster whose standbys write the replicated sessions to Pound only when they become
+   * the leader.
+   */
   private static DaemonCluster clusterWithoutStandbySync(Path directory) {
     return threeMemberSpec(directory).disableStandbySync().build();
   }

@@ -39,10 +39,11 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Benchmarks the log entry codec and a {@link SessionTable} of 100,000 records, without a Raft log.
- * The records are sessions with 32-byte keys. In the mixed variant, every other record is an
- * xt_recent entry with {@value #STAMPS} timestamps. The first four benchmarks report the time per
- * mutation, in batches of {@value #BATCH}. The others report the time for all records.
+ * Benchmarks the log entry codec and the replicated state ({@link SessionTable}) with 100,000
+ * records, without a Raft log. The records are sessions with 32-byte keys. In the mixed variant,
+ * every other record is an xt_recent entry with {@value #STAMPS} timestamps. The first four
+ * benchmarks report the time per mutation, in batches of {@value #BATCH}. The others report the
+ * time for all records.
  */
 @State(org.openjdk.jmh.annotations.Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -57,8 +58,8 @@ public class TableBenchmark {
   private static final int IPV4_BYTES = 4;
 
   /**
-   * The byte offset of the sequence number in an encoded batch. It follows the version, the type,
-   * the member name "lb1" and the epoch.
+   * The byte offset of the sequence number in an encoded batch of mutations. The number follows the
+   * format version, the entry type, the member name "lb1" and the leader's epoch number.
    */
   private static final int SEQUENCE_OFFSET = 1 + 1 + 1 + 3 + 8;
 
@@ -193,7 +194,10 @@ public class TableBenchmark {
     return table.digest();
   }
 
-  /** Measures iterating over all sessions of the farm, as a full write to Pound does. */
+  /**
+   * Measures iterating over all sessions of the farm, as ssyncd does when it writes all sessions to
+   * Pound.
+   */
   @Benchmark
   public long records() {
     long newest = 0;

@@ -7,11 +7,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
 /**
- * Formats the output of {@code show} and {@code count} like the legacy C++ ssyncd, because scripts
- * parse it. The test resources contain captured legacy output. Entry times are milliseconds since
- * 1970, where the legacy daemon printed jiffies. Session keys are printed as raw bytes with control
- * characters escaped; a secret key is replaced by the session's alias. Use one instance for each
- * listing. Not thread-safe.
+ * Formats the output of {@code ssyncdctl show} and {@code count} like the legacy C++ ssyncd,
+ * because scripts parse it. The test resources contain captured legacy output.
+ *
+ * <p>The times of xt_recent entries are milliseconds since 1970, whereas the legacy daemon printed
+ * jiffies. Session keys are printed as raw bytes with control characters escaped; a secret key is
+ * replaced by an alias. Use one instance for each listing. Not thread-safe.
  */
 public final class LegacyListingWriter {
   private final Consumer<byte[]> out;
@@ -92,8 +93,8 @@ public final class LegacyListingWriter {
   }
 
   /**
-   * Writes a record of a kind that the legacy daemon did not support, using the text supplied in
-   * the item.
+   * Writes a record of a kind that the legacy daemon did not support, such as an nftables element.
+   * The daemon supplies the record's value as ready-made text.
    */
   private void writeGenericRecord(RecordView item) {
     writeTableHeaderIfNew(item);

@@ -47,7 +47,10 @@ public final class ReadinessSummary {
         .anyMatch(subject -> subject.subject().equals(MemberReadiness.MAINTENANCE));
   }
 
-  /** Returns the costliest subject that the operator did not configure, if any has a cost. */
+  /**
+   * Returns the member's readiness problem with the worst impact on a failover, if any. Problems
+   * without an impact, and limitations that the operator configured deliberately, are ignored.
+   */
   public static Optional<Subject> worstProblem(MemberView member) {
     Subject worst = null;
     for (Subject subject : member.readiness().subjects()) {
@@ -59,8 +62,8 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Ranks a readiness problem by its impact. An unknown impact from a later release ranks like lost
-   * state.
+   * Ranks a readiness problem by its impact on a failover; higher is worse. An unknown impact,
+   * which a later release may report, ranks the same as a loss of replicated state.
    */
   private static int impactRank(Subject subject) {
     return switch (subject.impact()) {

@@ -132,8 +132,8 @@ public final class StatusSummary {
   }
 
   /**
-   * Counts the reachable members in maintenance mode. The warnings of release 1.0.0 have no member
-   * field, so each of them counts.
+   * Counts the reachable members in maintenance mode, using their maintenance warnings. A warning
+   * from release 1.0.0 does not name its member, so it is always counted.
    */
   private static long countInMaintenance(ClusterView status) {
     return warnings(status, WarningCatalogue.OUT_OF_SERVICE)

@@ -14,8 +14,9 @@ import java.util.function.Predicate;
  */
 record ChangedFeeds(Collection<String> keys) implements Predicate<Feed> {
   /**
-   * Matches the {@code enabled} and standby sync settings, which the member applies without
-   * reopening connections.
+   * Matches the configuration keys that can change without reopening a connection to Pound or the
+   * kernel: {@code enabled}, and the {@code materialise} keys, which control a standby's continuous
+   * writes.
    */
   private static final String KEYS_WITHOUT_REOPEN = ".*\\.(materialise(-interval)?|enabled)";
 

@@ -48,16 +48,19 @@ final class DaemonRunner {
   private @Nullable MetricsServer metrics;
 
   /**
-   * Creates the daemon without starting it. When it runs, the process takes the daemon's name, by
-   * which keepalived and scripts detect it.
+   * Creates the daemon without starting it. Once running, the daemon renames its process to
+   * "ssyncd", so that keepalived and scripts can detect it.
    *
-   * @param files contributes warnings to this member's status
+   * @param files reports unsafe file permissions as warnings in this member's status
    */
   static DaemonRunner create(Settings settings, FilePermissionMonitor files) {
     return new DaemonRunner(settings, files, /* setsProcessName= */ true);
   }
 
-  /** Creates a daemon that leaves the process name unchanged, so that keepalived ignores it. */
+  /**
+   * Creates a daemon that does not rename its process to "ssyncd", so that keepalived does not
+   * mistake it for the real daemon.
+   */
   static DaemonRunner unnamed(Settings settings, FilePermissionMonitor files) {
     return new DaemonRunner(settings, files, /* setsProcessName= */ false);
   }
@@ -204,7 +207,8 @@ final class DaemonRunner {
       reload.register(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
-            // A member that does not hold the file set has nothing to apply, and needs no restart.
+            // A member that does not replicate this file set has nothing to apply, and needs no
+            // restart.
             if (held) {
               sets.reconfigure(set, next.files().orElse(List.of()));
             }

@@ -26,8 +26,8 @@ final class DiskSpaceWait {
   private final FreeSpace space;
 
   /**
-   * The free space needed for a restart. It is 25% above the minimum, so that the next log entries
-   * do not stop the member again.
+   * The free space that the member needs before it restarts. The value is 25% above the configured
+   * minimum, so that the next log entries do not stop the member again.
    */
   private final long restartThresholdBytes;
 
@@ -71,8 +71,8 @@ final class DiskSpaceWait {
   }
 
   /**
-   * Returns {@code Long.MAX_VALUE} if the free space is unknown, so that the wait ends and the next
-   * start reports the real error.
+   * Returns the free space in the data directory, or {@code Long.MAX_VALUE} if it is unknown, so
+   * that the wait ends and the next start reports the real error.
    */
   private long freeBytes() {
     try {

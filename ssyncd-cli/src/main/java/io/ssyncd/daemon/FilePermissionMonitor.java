@@ -40,7 +40,7 @@ final class FilePermissionMonitor implements StatusPart {
   private volatile List<Warning> latestWarnings;
 
   /**
-   * Checks the files for the daemon that runs in this process.
+   * Creates a monitor that checks file permissions for the daemon that runs in this process.
    *
    * @param config the configuration file, or null if there is none
    */
@@ -49,8 +49,8 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /**
-   * Checks the files for {@code --check}, which may run as another user than the daemon. It assumes
-   * that the daemon runs as the owner of the data directory.
+   * Creates a monitor for {@code ssyncd --check}, which may run as a different user than the
+   * daemon. The monitor assumes that the daemon runs as the owner of the data directory.
    */
   static FilePermissionMonitor forConfigCheck(Settings settings, Path config) {
     Path data = settings.node().dataDirectory();
@@ -76,8 +76,8 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /**
-   * Returns the result of the last scan. Rescans run in the background, so that a hung disk cannot
-   * block the caller.
+   * Returns the warnings from the last file permission scan. Rescans run in the background, so that
+   * a hung disk cannot block the caller.
    */
   @Override
   public List<Warning> warnings() {

@@ -229,8 +229,9 @@ public final class Main implements Callable<Integer> {
   }
 
   /**
-   * Prints the result of {@code --check} for a valid configuration file. A host check that could
-   * not run does not change the result line, because scripts may match that line.
+   * Prints the result of {@code --check} for a valid configuration file. A check that could not run
+   * is printed as a note and leaves the "is fine" line unchanged, because scripts may match that
+   * line.
    */
   private static void printCheckResult(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);

@@ -19,7 +19,7 @@ import java.util.function.Supplier;
 
 /**
  * Holds a member's optional services, such as file sets and datasets. Only configured services are
- * created. Must be closed after the member and before the hooks.
+ * created. Close this object after the member's {@link SyncNode} and before the {@link HookRunner}.
  */
 final class OptionalServices implements AutoCloseable {
   private final List<ClusterService> services;

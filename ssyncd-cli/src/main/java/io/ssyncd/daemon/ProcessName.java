@@ -50,9 +50,10 @@ public final class ProcessName {
   }
 
   /**
-   * Starts a small child process with the daemon's name, so that keepalived's process tracking
-   * detects the daemon on Linux before 5.15. Those kernels report program starts, but not renames
-   * through {@code /proc}. The child exits whenever this process exits.
+   * Starts a small child process named like the daemon, so that keepalived's process tracking
+   * detects the daemon on Linux before 5.15. Those kernels notify keepalived when a program starts,
+   * but not when a process renames itself through {@code /proc}. The child exits whenever this
+   * process exits.
    *
    * @param kernelRelease the kernel release, such as 5.10.0-28-amd64
    * @param link the symbolic link to re-create and execute, whose file name becomes the process

@@ -120,8 +120,8 @@ public final class Demo {
 
   private int killAndCompare(DemoNode leader, List<DemoNode> nodes) throws InterruptedException {
     List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
-    // Exclude the long-expired canary session, which ssyncd writes to check that Pound sends
-    // session events.
+    // Exclude the probe session that ssyncd writes to check that Pound sends session events. Its
+    // last access time is 1.
     List<Session> atDeath =
         leader.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();

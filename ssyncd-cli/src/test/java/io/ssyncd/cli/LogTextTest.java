@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the daemon's own configurations of logback make of names that others chose. */
+/** Tests that the shipped logback configurations escape untrusted text in log messages. */
 class LogTextTest {
   private static final String EVIL =
       "f1\n2026-01-01T00:00:00.000Z ERROR Daemon: forged\r<0>\u001b[2J\u0085\u009b\u2028\u202e";

@@ -15,7 +15,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 
-/** What the tool says of itself, and to those who mistype. */
+/** Tests the help output of ssyncdctl and its suggestions for mistyped commands and options. */
 class HelpTest {
   private static final int COLUMNS = 80;
 

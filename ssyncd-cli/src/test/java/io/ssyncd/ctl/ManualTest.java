@@ -19,15 +19,20 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** The manual names commands that there are, and pages that there are. */
+/** Tests that the commands shown in the documentation parse and that its links resolve. */
 class ManualTest {
   private static final Path TOP = Path.of("..");
 
-  /** In the text between backticks, or in a block, where a host may stand before it. */
+  /**
+   * Matches a command between backticks or in an indented code block, where a host prompt may
+   * precede it.
+   */
   private static final Pattern COMMAND =
       Pattern.compile("(?m)(?:`|^ {4,}(?:\\w+# )?)(ssyncd(?:ctl)? [^`{;\\n]+)");
 
-  /** What stands in a table of commands without the name of the tool, which was said before. */
+  /**
+   * Matches a command in the command reference table, where the "ssyncdctl" prefix may be omitted.
+   */
   private static final Pattern SHORT = Pattern.compile("`(?:ssyncdctl )?([a-z][^`]*)`");
 
   private static final Pattern WARNING =
@@ -37,7 +42,7 @@ class ManualTest {
 
   private static final Pattern LINK = Pattern.compile("\\]\\(([^)\\s]+)\\)");
 
-  /** Words of the manual that stand for something that only looks so. */
+  /** Maps placeholders in the documentation to example values that parse. */
   private static final Map<String, String> STANDS_FOR =
       Map.of("HOST:PORT", "10.0.0.4:7777", "ADDRESS:PORT", "10.0.0.1:7777", "VERB", "status");
 
@@ -72,12 +77,16 @@ class ManualTest {
     try {
       line.parseArgs(words.subList(1, words.size()).toArray(String[]::new));
     } catch (CommandLine.MissingParameterException e) {
-      // A sentence may name a command without what it wants; a word that it does not know fails.
+      // The documentation may mention a command without its required arguments. Unknown commands
+      // and options still fail the test.
       assertThat(e).hasMessageContaining("Missing required");
     }
   }
 
-  /** The Raft log cannot depend on the catalogue, so it names its codes as strings. */
+  /**
+   * The Raft module cannot depend on the warning catalogue, so it uses string literals for its
+   * warning codes.
+   */
   @Test
   void everyLiteralWarningCodeIsInTheCatalogue() throws IOException {
     Set<String> codes = new TreeSet<>();
@@ -114,7 +123,7 @@ class ManualTest {
     assertThat(dead).isEmpty();
   }
 
-  /** The headings of a page, as browsers of repositories name them. */
+  /** Returns the link anchors that GitHub generates for the headings of a Markdown page. */
   private static List<String> anchors(Path page) throws IOException {
     return Files.readAllLines(page).stream()
         .filter(line -> line.matches("#+ .*"))

@@ -30,7 +30,10 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A saved table is looked at where no daemon runs. */
+/**
+ * Tests {@code ssyncdctl snapshot show}, which inspects a saved copy of the replicated state
+ * without a running daemon.
+ */
 class SnapshotShowTest {
   @TempDir Path dir;
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -48,7 +51,8 @@ class SnapshotShowTest {
                   Bytes.utf8("10.0.0.1"),
                   7)));
     }
-    Bytes client = Bytes.utf8("abcd"); // 97.98.99.100
+    // The bytes of "abcd" above form the IPv4 address 97.98.99.100.
+    Bytes client = Bytes.utf8("abcd");
     puts.add(new Mutation.Put(new RecentEntry(new RecentKey("T1", client), 64, 7)));
     SessionTable table = new SessionTable();
     apply(table, 1, new Entry.Open("lb1", new UUID(1, 1)));

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
-/** Who has no datasets pays nothing for them. */
+/** Checks that a daemon without configured datasets loads no dataset classes. */
 class OptionalServicesTest {
   @Test
   void loadsNoDatasetClassesWithoutDataSection() throws Exception {
@@ -38,7 +38,7 @@ class OptionalServicesTest {
         .noneMatch(name -> name.startsWith("io.ssyncd.data."));
   }
 
-  /** The beginning of a daemon with nothing but sessions. */
+  /** Runs the startup code of a daemon that has neither file sets nor datasets configured. */
   public static final class Plain {
     private Plain() {}
 

@@ -28,7 +28,10 @@ class ProcessNameTest {
     }
   }
 
-  /** Which keepalived hears of as it hears of any program that begins. */
+  /**
+   * On kernels before 5.15, the daemon starts a companion process named ssyncd, so that keepalived
+   * sees a process with that name start.
+   */
   @Test
   @EnabledOnOs(OS.LINUX)
   void onOldKernelsNamedCompanionProcessExitsWithTheDaemon(@TempDir Path directory)
@@ -42,7 +45,8 @@ class ProcessNameTest {
       Process beside = ProcessName.startMarkerProcessIfNeeded(old, directory.resolve("ssyncd"));
       Path comm = Path.of("/proc", Long.toString(beside.pid()), "comm");
       await().atMost(30, TimeUnit.SECONDS).until(() -> Files.readString(comm).equals("ssyncd\n"));
-      beside.getOutputStream().close(); // what the end of this process does, by kill -9 too
+      // Closing the companion's standard input simulates the daemon's exit, including by kill -9.
+      beside.getOutputStream().close();
       assertThat(beside.waitFor(30, TimeUnit.SECONDS)).isTrue();
     }
   }

@@ -109,7 +109,10 @@ public class ReloadHandlerTest {
     }
   }
 
-  /** What was there before may be gone. */
+  /**
+   * A failed reload may already have torn down the previous listener, so the previous value must be
+   * applied again.
+   */
   @Test
   void reappliesFailedSettingWhenFileRevertsToOldValue() throws Exception {
     write("hooks.timeout = 5 s, metrics.listen = \"127.0.0.1:1\"");

@@ -11,7 +11,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the file says reaches those whom it concerns. */
+/** Checks that settings from the configuration file are passed to the components that use them. */
 class SyncNodeFactoryTest {
   @TempDir Path dir;
 

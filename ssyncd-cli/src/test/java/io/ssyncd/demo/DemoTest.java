@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What {@code ./try-it} shows to whoever looks at the product for the first time. */
+/** Runs the failover demo that {@code ./try-it} shows to new users. */
 @Tag("long")
 class DemoTest {
   @Test
@@ -17,7 +17,8 @@ class DemoTest {
     int status = new Demo(new PrintStream(said, true, StandardCharsets.UTF_8)).run();
     String output = said.toString(StandardCharsets.UTF_8);
 
-    // The kill can come before the last batch is committed, so a few sessions may be missing.
+    // The demo may kill the leader before its last batch is committed, so a few sessions may be
+    // missing.
     long replicated = lastNumberAfter("replicated: lb1 ", output);
     assertThat(replicated).as(output).isPositive();
     assertThat(lastNumberAfter("Its Pound has ", output))

@@ -15,7 +15,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Pages that man(1) shows without a word, completions that the shells take. */
+/**
+ * Checks that the generated man pages render without warnings and that the completion scripts are
+ * valid.
+ */
 class ManPageGeneratorTest {
   private static final Map<String, String> FILES =
       new ManPageGenerator("2026-01-01").generateFiles();
@@ -48,7 +51,9 @@ class ManPageGeneratorTest {
         });
   }
 
-  /** man breaks no line of an example: those of 80 columns and more ran out of the terminal. */
+  /**
+   * man does not wrap example lines, so lines of 80 columns or more would overflow the terminal.
+   */
   @Test
   void examplesFitIntoATerminal() {
     for (String name : List.of("man/man1/ssyncdctl.1", "man/man8/ssyncd.8")) {

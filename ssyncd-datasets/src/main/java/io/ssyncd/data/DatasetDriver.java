@@ -75,9 +75,10 @@ public interface DatasetDriver {
   void convertToReplica(long epoch) throws IOException;
 
   /**
-   * Rewinds the replica to a generation, and moves all later data into a preserved copy.
+   * Rolls the replica back to a generation (snapshot), and moves all later data into a preserved
+   * copy.
    *
-   * @param to null to move the entire replica
+   * @param to the generation to return to, or null to move the entire replica into a preserved copy
    */
   void rewind(@Nullable GenerationName to, long epoch) throws IOException;
 
@@ -94,20 +95,23 @@ public interface DatasetDriver {
   void goLive(long epoch) throws IOException;
 
   /**
-   * Returns an offer from which another member can pull a generation that is complete on this disk.
+   * Returns an object from which another member can pull the given generation (snapshot). The
+   * generation must be complete on this disk.
    */
   SnapshotOffer offer(GenerationName name) throws IOException;
 
-  /** Updates the replica to the generation that another member offers. */
+  /**
+   * Updates the local replica to the given generation (snapshot) by pulling it from another member.
+   */
   void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
 
   /**
-   * Destroys superseded generations, or the snapshot that {@link #takeSnapshot} has just found
-   * equal to its base. Any other listed snapshot becomes a preserved copy. Snapshots that a
-   * preserved copy depends on are kept.
+   * Destroys the snapshots of obsolete generations, or the snapshot that {@link #takeSnapshot} has
+   * just found equal to its base. Any other snapshot in {@code obsolete} becomes a preserved copy
+   * instead of being destroyed. Snapshots that a preserved copy depends on stay.
    *
-   * @param bases the incremental bases of other members; they stay usable as bookmarks if the file
-   *     system supports that
+   * @param bases the snapshots at which other members' incremental transfers start; they stay
+   *     usable as bookmarks if the file system supports that
    */
   void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException;
 

@@ -5,11 +5,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The name of a dataset generation, such as {@code 7-812}. It does not depend on clocks or time
- * zones.
+ * The name of a dataset generation (a replicated snapshot), such as {@code 7-812}. The name does
+ * not depend on clocks or time zones.
  *
- * @param epoch the epoch of the leader that took the snapshot; 0 for a snapshot taken only for a
- *     preserved copy
+ * @param epoch the Raft log index at which the leader that took the snapshot began to lead; 0 for a
+ *     snapshot taken only for a preserved copy
  * @param number greater than the number of every ancestor generation
  */
 public record GenerationName(long epoch, long number) {

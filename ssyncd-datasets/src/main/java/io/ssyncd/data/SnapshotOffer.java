@@ -40,7 +40,8 @@ public interface SnapshotOffer {
   }
 
   /**
-   * A request for the send stream of one part.
+   * A request for the {@code zfs send} or {@code btrfs send} stream of one ZFS dataset or btrfs
+   * subvolume.
    *
    * @param base one of {@link Part#bases}; empty for a full stream
    * @param token the ZFS resume token of an interrupted stream; otherwise empty

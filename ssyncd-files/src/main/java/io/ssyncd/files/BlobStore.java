@@ -15,8 +15,8 @@ public interface BlobStore {
   /** Stores a sequence of blobs. They are available once the batch is closed. Not thread-safe. */
   interface Batch extends Closeable {
     /**
-     * Stores a blob after verifying its hash. The blob becomes durable when a tree that contains it
-     * is collected or staged.
+     * Stores a blob after verifying its hash. The blob is made durable later, when a version that
+     * contains it is staged or prepared for publishing.
      *
      * @throws IOException on an I/O error, a hash mismatch, or too little free disk space
      */
@@ -54,8 +54,8 @@ public interface BlobStore {
   long size(Hash hash);
 
   /**
-   * Throttles the CPU and disk use of this store, and of the trees that use it, whenever {@code
-   * traffic} returns true.
+   * Throttles the CPU and disk use of this store, and of the file set directories that use it,
+   * whenever {@code hasTraffic} returns true.
    */
   void throttleWhile(BooleanSupplier hasTraffic);
 

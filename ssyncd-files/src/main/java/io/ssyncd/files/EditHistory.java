@@ -8,12 +8,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The contents that each edited path has had on this member since its base version. If an incoming
- * version has one of these contents, the local file is a later stage of the same edit rather than a
- * conflict.
+ * Remembers the contents that each locally edited path has had since the installed (base) version.
+ * If an incoming version has one of these contents, the local file is a later stage of the same
+ * edit rather than a conflict.
  *
- * <p>The history is only a hint, and is kept in memory. Without it, such a file is preserved and
- * reported like any conflict. Not thread-safe.
+ * <p>The history is only a hint, and exists only in memory. If it is lost, such a file is saved as
+ * a conflict copy and reported. Not thread-safe.
  */
 public final class EditHistory {
   /** The maximum number of remembered contents per path. The oldest is dropped first. */

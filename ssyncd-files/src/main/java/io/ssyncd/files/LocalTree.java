@@ -46,18 +46,24 @@ public interface LocalTree extends AutoCloseable {
   long watchOverflowCount();
 
   /**
-   * Returns whether the last scan may be published: nothing has changed for the set's {@code
-   * settle} time, or the files that still change are {@link #withheldPaths}. A scan may be due
-   * before this is true.
+   * Returns whether the result of the last scan is stable enough to publish. That is the case if no
+   * file has changed for the set's {@code settle} time, or if all files that still change are among
+   * the {@link #withheldPaths}. A scan may be due earlier.
    */
   boolean isSettled();
 
-  /** Returns the paths that the last scan left out. Never blocks; any thread may call it. */
+  /**
+   * Returns the paths whose local state the last scan left out, such as files that are still being
+   * written. Never blocks; any thread may call this method.
+   */
   default List<WithheldPath> withheldPaths() {
     return List.of();
   }
 
-  /** Returns the paths that the last {@link #collect(Manifest, boolean)} left out. */
+  /**
+   * Returns the paths whose local state was left out when the directory was last prepared for
+   * publishing by {@link #collect(Manifest, boolean)}.
+   */
   default List<WithheldPath> omittedPaths() {
     return List.of();
   }
@@ -79,8 +85,8 @@ public interface LocalTree extends AutoCloseable {
   Manifest collect(Manifest before, boolean force) throws IOException, RefusedException;
 
   /**
-   * Like {@link #collect(Manifest, boolean)} without force, but reuses the last scan if no change
-   * was reported since.
+   * Prepares the live directory for publishing, like {@link #collect(Manifest, boolean)} without
+   * {@code force}. Reuses the last scan if no file change was reported since.
    */
   default Manifest collectScanned(Manifest before) throws IOException, RefusedException {
     return collect(before, /* force= */ false);
@@ -94,8 +100,8 @@ public interface LocalTree extends AutoCloseable {
   Manifest collect(Path from, Manifest before, boolean force) throws IOException, RefusedException;
 
   /**
-   * Returns the manifest of the live version, and stores again those of its contents that the live
-   * directory still has.
+   * Returns the manifest of the installed version. Also copies that version's file contents back
+   * into the blob store, as far as the live directory still has them.
    */
   Manifest storeLiveVersion() throws IOException, RefusedException;
 
@@ -114,14 +120,14 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Installs a staged version in the live directory. Replaced content that is in no version is
-   * preserved first, and listed by {@link #displacedEdits}.
+   * Installs a staged version in the live directory. Overwritten content that belongs to no version
+   * is first saved as a conflict copy, and listed by {@link #displacedEdits}.
    *
    * @param cause decides whether local edits that do not conflict stay in place. They never stay in
    *     a directory that has held no version, or that has lost most of its files
-   * @param preserveBase whether the outgoing version is this member's edit and was never proven, so
-   *     that its files must be preserved too
-   * @return whether something was preserved
+   * @param preserveBase whether to save the files of the outgoing version too, because this member
+   *     published that version and its rollout never completed
+   * @return whether a conflict copy was saved
    */
   boolean switchTo(long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException;
@@ -160,9 +166,9 @@ public interface LocalTree extends AutoCloseable {
   List<DisplacedEdit> displacedEdits() throws IOException;
 
   /**
-   * Deletes the conflict copies whose content a proven version has at the same path. A version that
-   * is older than the edit's base does not count, because the edit may have been a deliberate
-   * revert.
+   * Deletes the conflict copies whose content appears at the same path in the given successfully
+   * rolled-out version. A copy stays if that version is older than the one on which the edit was
+   * based, because the edit may have been a deliberate revert.
    *
    * @return false if a copy is still open for writing, so that the call must be repeated
    */

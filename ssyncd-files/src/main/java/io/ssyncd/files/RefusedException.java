@@ -24,7 +24,10 @@ public final class RefusedException extends Exception {
     UNSAFE,
     /** A file's owner or group does not exist on this host. */
     OWNER,
-    /** So many files are missing that this may be the wrong directory. */
+    /**
+     * So many of the file set's files are missing that the directory may be the wrong one, or its
+     * disk may not be mounted.
+     */
     SHRUNK,
     /** A file is still being written. */
     BUSY,

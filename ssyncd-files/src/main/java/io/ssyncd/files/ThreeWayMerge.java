@@ -81,8 +81,9 @@ public final class ThreeWayMerge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // Both members created the path. The local mode restricts the result only if the content is
-      // the same, because that mode was chosen for the local content.
+      // Both members created this path. If their contents are equal, also remove the group and
+      // other permissions that the local mode lacks. If the contents differ, ignore the local mode,
+      // because it was chosen for the local content.
       return sameContent(local, incoming)
           ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
@@ -113,7 +114,10 @@ public final class ThreeWayMerge {
         content.target());
   }
 
-  /** Returns whether both are absent, or have the same type and the same bytes or link target. */
+  /**
+   * Returns whether both entries are null, or have the same type and the same content hash or link
+   * target.
+   */
   public static boolean sameContent(@Nullable TreeEntry one, @Nullable TreeEntry other) {
     if (one == null || other == null) {
       return one == null && other == null;

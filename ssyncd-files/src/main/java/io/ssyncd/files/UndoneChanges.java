@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * reverted. Such changes have no content to save in a conflict copy.
  */
 public final class UndoneChanges {
-  /** The state of a path that does not exist. */
+  /** The text that describes the state of a deleted path, in place of its mode and owner. */
   public static final String DELETED = "deleted";
 
   private static final int OWNER_BITS = 0700;
@@ -20,8 +20,9 @@ public final class UndoneChanges {
   private UndoneChanges() {}
 
   /**
-   * Returns the changes from {@code base} to {@code edited} that {@code result} lacks, as the
-   * {@link #state} that each path had in {@code edited}.
+   * Finds the deletions and the owner or mode changes from {@code base} to {@code edited} that
+   * {@code result} lacks. Returns each affected path with a description of its state in {@code
+   * edited}.
    */
   public static SortedMap<String, String> find(
       Map<String, TreeEntry> base, Map<String, TreeEntry> edited, Map<String, TreeEntry> result) {
@@ -51,8 +52,9 @@ public final class UndoneChanges {
     boolean lostOwner = !wanted.owner().equals(now.owner());
     boolean lostGroup = !wanted.group().equals(now.group());
     if (before == null || before.type() != wanted.type()) {
-      // For a new path, different content is already saved with its mode in a conflict copy.
-      // Removed group and other bits are not reported, because the merge removes them deliberately.
+      // The path is new, so report only a lost owner or mode on identical content. Different
+      // content is already saved with its mode in a conflict copy. Removed group and other
+      // permissions are not reported, because the merge removes them deliberately.
       return ThreeWayMerge.sameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }

@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * A path whose local state is left out of the versions that this host publishes. Those versions
- * carry the live version's entry instead, or no entry if the path is new.
+ * A path whose local state is left out of the file set versions that this host publishes. Those
+ * versions repeat the path's entry from the installed version, or omit the path if it is new.
  *
  * @param path relative to the file set's directory; it contains no control characters, so it is
  *     safe to print

@@ -42,7 +42,10 @@ class ManifestCodecTest {
         .isNotEqualTo(ManifestCodec.encode(new Manifest(List.of(file("a.cfg", 8)))));
   }
 
-  /** Java's own order has what is beyond U+FFFF before U+E000. */
+  /**
+   * Java's UTF-16 string order sorts characters above U+FFFF before U+E000, unlike UTF-8 byte
+   * order.
+   */
   @Test
   void sortsPathsByUtf8Bytes() throws IOException {
     List<String> paths = List.of("a", "a.cfg", "ä", "\uFB01", "😀", "😁");

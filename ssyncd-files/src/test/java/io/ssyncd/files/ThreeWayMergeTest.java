@@ -13,8 +13,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Trees are written as words: {@code d/} is a directory, {@code f=1} a file. {@code d/:700} and
- * {@code f=1:600} have a mode.
+ * Tests the three-way merge of directory trees, which are written as space-separated words. {@code
+ * d/} is a directory and {@code f=1} is a file with the content "1". {@code d/:700} and {@code
+ * f=1:600} also specify a mode.
  */
 class ThreeWayMergeTest {
   private final EditHistory history = new EditHistory();
@@ -102,7 +103,7 @@ class ThreeWayMergeTest {
     assertThat(merge("a=0", "a=last", "a=2")).isEqualTo(tree("a=last"));
   }
 
-  /** Recovery after a crash merges the result again. */
+  /** The merge must be idempotent because crash recovery merges an already merged tree again. */
   @Test
   void mergeOfRandomTreesIsValidAndIdempotent() throws RefusedException {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a member takes from another, and what not. */
+/** Tests the validation of file set manifests received from other members. */
 class TreeRulesTest {
   private static final Hash HASH = Hash.of(new byte[0]);
 
@@ -42,7 +42,7 @@ class TreeRulesTest {
     assertThatThrownBy(() -> TreeRules.check(List.of(entries)))
         .isInstanceOfSatisfying(
             RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason));
-    // Whoever sends them all the same is not believed.
+    // The decoder must also reject these entries, in case a member sends them without validation.
     byte[] bytes = ManifestCodec.encode(new Manifest(List.of(entries)));
     assertThatThrownBy(() -> ManifestCodec.decode(bytes)).isInstanceOf(IOException.class);
   }
@@ -148,7 +148,9 @@ class TreeRulesTest {
     "x/y/a, ../../../b, true",
     "a, ../b, true",
     "a, b/../../etc, true",
-    "a, b/.., true", // b may be a link: above it is somewhere else
+    // The target "b/.." above is rejected because b may be a symlink whose parent is outside the
+    // root.
+    "a, b/.., true",
     "a, /etc/haproxy, false",
     "x/a, /etc/haproxy/b, false",
     "a, /etc/haproxy/../shadow, true",
@@ -159,7 +161,7 @@ class TreeRulesTest {
     assertThat(TreeRules.linkEscapesRoot("/etc/haproxy", link, target)).isEqualTo(out);
   }
 
-  /** Whatever comes is a manifest that keeps to the rules, or an error that callers expect. */
+  /** Any input must either decode to a valid manifest or cause an IOException. */
   @Test
   void corruptManifestDecodesValidlyOrThrowsIoException() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());

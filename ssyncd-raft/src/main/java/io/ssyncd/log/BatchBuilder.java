@@ -24,7 +24,10 @@ public final class BatchBuilder {
   private final int maxMutations;
   private final Map<Kind, Map<String, Integer>> scopeIndexes = new EnumMap<>(Kind.class);
 
-  /** The codes of the record kinds in this batch that older releases cannot decode. */
+  /**
+   * The format extensions to list in the batch's header: the codes of the record kinds in this
+   * batch that older releases cannot decode.
+   */
   private final SortedSet<Integer> forms = new TreeSet<>();
 
   private int scopeCount;
@@ -203,7 +206,8 @@ public final class BatchBuilder {
    * including the entry type.
    */
   private ByteBuffer allocateEntry(int type, int header) {
-    // Subtract the version and type bytes, because the codec adds them to the length itself.
+    // Subtract the two bytes for the format version and entry type, because EntryCodec adds them to
+    // the length when it allocates the buffer.
     int length = header - 2 + scopes.position() + mutations.position();
     return EntryCodec.allocateEntry(forms, type, length);
   }

@@ -15,8 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface Entry {
   /**
-   * The first entry that a new leader proposes. Its log index becomes the current epoch, and
-   * batches from older epochs are ignored from then on.
+   * The first entry that a new leader proposes. It starts an epoch, the period in which only this
+   * leader may commit records. The entry's log index is the epoch's number, and batches from older
+   * epochs are ignored from then on.
    *
    * @param ingester the name of the new leader
    * @param request a unique ID, by which the proposer distinguishes this entry from an earlier
@@ -41,8 +42,8 @@ public sealed interface Entry {
   }
 
   /**
-   * An operator's command. It is valid in any epoch, and is applied only once even if it is
-   * proposed repeatedly.
+   * A log entry with an operator's command. A command is accepted regardless of leader changes, and
+   * is applied only once even if it is proposed repeatedly.
    *
    * @param request the unique ID by which duplicates are detected
    * @param operation the operation to perform
@@ -92,9 +93,9 @@ public sealed interface Entry {
     }
 
     /**
-     * Replaces the replicated state with the staged records if they are complete. This ends the
-     * current epoch: the leader opens a new one, and writes the records to its proxy and kernel
-     * before it ingests again.
+     * Completes a backup restore: replaces the replicated state with the staged records if none is
+     * missing. The leader must then propose a new {@link Open} entry, and write the records to its
+     * proxy and kernel before it replicates local changes again.
      *
      * @param parts the expected number of parts
      * @param records the expected total number of records
@@ -143,14 +144,14 @@ public sealed interface Entry {
   /** An operation that an operator can request through a {@link Command} entry. */
   sealed interface Operation {
     /**
-     * Enables replication of a farm or a group of tables or maps, on the current leader and all
-     * later ones.
+     * Enables replication of a feed (a load-balanced service, or a group of xt_recent tables or
+     * nftables maps) on the current leader and all later ones.
      */
     record StartFeed(Feed feed) implements Operation {}
 
     /**
-     * Disables replication of a farm or a group of tables or maps. The records already replicated
-     * are kept.
+     * Disables replication of a feed (a load-balanced service, or a group of xt_recent tables or
+     * nftables maps). The records already replicated are kept.
      */
     record StopFeed(Feed feed) implements Operation {}
 

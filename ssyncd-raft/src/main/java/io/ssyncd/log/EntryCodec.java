@@ -65,19 +65,25 @@ public final class EntryCodec {
    */
   public static final int VERSION_WITH_FORMS = 2;
 
-  /** The lowest code of an additional state machine. Lower codes identify record kinds. */
+  /**
+   * The lowest format extension code that identifies an additional state machine, such as the one
+   * for file sets. Lower codes identify record kinds.
+   */
   public static final int FIRST_SERVICE = 128;
 
   /**
-   * The maximum size of an encoded entry. It is below the log storage's limit of 160 KiB, of which
-   * each log reader buffers twice as much.
+   * The maximum size of an encoded entry. It must stay below the log storage's limit of 160 KiB per
+   * entry. Each log reader allocates a buffer of twice that limit.
    */
   public static final int MAX_ENTRY_BYTES = 128 * 1024;
 
   /** The maximum number of mutations in one batch. */
   public static final int MAX_MUTATIONS = 4096;
 
-  /** The maximum number of distinct farms, tables and maps in one batch. */
+  /**
+   * The maximum number of distinct scopes (Pound farms, xt_recent tables and nftables maps) in one
+   * batch.
+   */
   public static final int MAX_SCOPES = 512;
 
   /** The maximum length of a member name in UTF-8 bytes. */

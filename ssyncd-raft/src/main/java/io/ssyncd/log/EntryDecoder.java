@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 /** Decodes one log entry from the binary format that {@link EntryCodec} documents. */
 final class EntryDecoder {
   /**
-   * The minimum encoded size of a scope or mutation, used to check a declared count against the
-   * remaining bytes.
+   * The minimum encoded size of one element in a batch's lists, used to check a declared element
+   * count against the remaining bytes.
    */
   private static final int MIN_ELEMENT_BYTES = 3;
 

@@ -67,7 +67,10 @@ public record LogConfig(
     }
   }
 
-  /** Creates a configuration that uses no shared key except that of {@code pairing}. */
+  /**
+   * Creates a configuration without an explicit shared key. The key in {@code pairing} is used, if
+   * there is one.
+   */
   public LogConfig(
       String member,
       Path directory,
@@ -163,9 +166,9 @@ public record LogConfig(
   }
 
   /**
-   * The settings for pair mode, in which no configuration file lists the members. The first host
-   * that asks to join a single-member cluster is added automatically; an operator must add any
-   * others.
+   * The settings for pair mode, in which two hosts form a cluster without a configured member list.
+   * The first host that asks to join a single-member cluster is added automatically; an operator
+   * must add any others.
    *
    * @param key the shared key that authenticates members, or empty for no authentication
    * @param alone whether this start turns the existing data into a new single-member cluster; the

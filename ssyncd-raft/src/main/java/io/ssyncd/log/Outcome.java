@@ -9,7 +9,10 @@ public enum Outcome {
   APPLIED(1),
   /** The entry had already been applied, so it was ignored. */
   DUPLICATE(2),
-  /** The batch was ignored because it came from an earlier epoch or a different leader. */
+  /**
+   * The batch was ignored because its proposer is no longer the leader that may commit records, or
+   * because it belongs to an earlier leadership period (epoch).
+   */
   STALE_EPOCH(3),
   /** The batch was ignored because the batch with the previous sequence number is missing. */
   GAP(4),
@@ -17,7 +20,7 @@ public enum Outcome {
   MALFORMED(5),
   /**
    * The entry was ignored because the state it was based on has changed. Only additional state
-   * machines return this outcome.
+   * machines, such as the one for file sets, return this outcome.
    */
   CONFLICT(6);
 

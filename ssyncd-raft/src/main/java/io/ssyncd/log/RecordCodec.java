@@ -64,7 +64,10 @@ public final class RecordCodec {
     return bytes.array();
   }
 
-  /** Returns the offset of the length byte within an encoded key of the given record kind. */
+  /**
+   * Returns the offset, within an encoded key, of the byte that holds the key's length. In a Pound
+   * key, the listener and service numbers precede that byte.
+   */
   public static int countedAt(Kind kind) {
     return kind == Kind.HTTP ? 4 + 4 : 0;
   }

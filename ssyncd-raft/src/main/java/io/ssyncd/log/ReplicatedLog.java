@@ -63,8 +63,8 @@ public interface ReplicatedLog extends AutoCloseable {
   CompletableFuture<Void> snapshot();
 
   /**
-   * Returns the size of a log segment in bytes. Once this many bytes are committed after an entry,
-   * the next {@link #snapshot} deletes the segment with that entry.
+   * Returns the size of a log segment file in bytes. Once this many bytes are committed after an
+   * entry, the next {@link #snapshot} deletes the segment file that contains the entry.
    */
   default long fileBytes() {
     return 0;

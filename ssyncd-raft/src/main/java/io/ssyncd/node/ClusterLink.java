@@ -42,8 +42,8 @@ public interface ClusterLink {
   void publish(Bytes statusMessage);
 
   /**
-   * Returns the latest status message that this service published on each other member, by member
-   * name. Members without a message are omitted.
+   * Returns the latest status message that this cluster service published on each other member, by
+   * member name. Members without a message are omitted.
    */
   SortedMap<String, Bytes> notices();
 

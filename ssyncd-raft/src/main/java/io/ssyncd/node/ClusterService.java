@@ -27,9 +27,10 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   void start(ClusterLink link);
 
   /**
-   * Called when this member has become the leader and has applied all earlier entries, while it
-   * writes records to its proxy and kernel. The member attracts the VIP once the returned stage
-   * completes or the promotion deadline passes.
+   * Called when this member has become the leader and has applied all earlier log entries. The call
+   * runs in parallel with the writing of records to the local proxy and kernel. The member raises
+   * its VRRP priority to take the VIP once the returned stage completes or the promotion deadline
+   * passes.
    *
    * @param epoch the log index of the entry that started this leadership
    * @param fence reports whether this leadership is still valid

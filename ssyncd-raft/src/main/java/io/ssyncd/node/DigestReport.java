@@ -6,11 +6,12 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A comparison of the members' state digests. Digests are comparable only at the same log index, so
- * each member records its digest when it applies a mark entry.
+ * A comparison of the checksums (digests) of the members' replicated state. Digests are comparable
+ * only at the same log index, so each member computes its digest when it applies a special marker
+ * entry in the Raft log.
  *
- * @param index the log index of the compared mark, or 0 if no member reported one
- * @param digest the most common digest at that index, or null without a mark
+ * @param index the log index of the marker entry, or 0 if no member reported one
+ * @param digest the most common digest at that index, or null without a marker entry
  * @param members the result for each member
  * @param scopes the results for each farm, table or map that the members reported
  */
@@ -33,8 +34,8 @@ public record DigestReport(
     /** The member is unreachable, so its digest cannot be compared. */
     UNREACHABLE,
     /**
-     * The member reported no digest, because there are too many farms, tables and maps, or because
-     * it has since loaded a snapshot.
+     * The member reported no digest for this farm, table or map. Either the digest did not fit into
+     * the member's status message, or the member has since loaded a snapshot.
      */
     UNKNOWN;
 

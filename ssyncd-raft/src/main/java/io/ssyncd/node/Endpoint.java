@@ -67,21 +67,21 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns whether this endpoint's sink also imports the records of a table or map of another
-   * record kind, as after a farm's migration between kinds. A write order may then include that
-   * table or map. Never blocks.
+   * Returns whether this endpoint also writes the records of a table or map of another record kind
+   * by converting them, as after a farm's migration from xt_recent to nftables. A {@link
+   * WriteOrder} may then include that table or map. Never blocks.
    */
   default boolean takesIn(Scope other) {
     return false;
   }
 
   /**
-   * Called once after this endpoint is opened, to identify its tables that have migrated to another
-   * record kind.
+   * Called once after this endpoint is opened, to let it recognise tables whose records are
+   * converted to another record kind, as after a migration from xt_recent to nftables.
    *
-   * @param importedElsewhere tests whether another local endpoint {@linkplain #takesIn imports} a
-   *     table of this endpoint on promotion, so that its records do not count as missing here. The
-   *     predicate may be called at any time and never blocks
+   * @param importedElsewhere tests whether another local endpoint {@linkplain #takesIn converts and
+   *     writes} a table's records on promotion, so that this endpoint does not report them as
+   *     missing. The predicate may be called at any time and never blocks
    */
   default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
@@ -118,21 +118,20 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Reports optional parts of this host's setup, such as a farm's source NAT rule, on which clients
-   * depend where they exist. A member is not ready while it lacks a part that the leader has, or
-   * that all other reachable balancers have. Never blocks.
+   * Reports optional features of this host's setup, such as a farm's source NAT rule. Clients
+   * depend on such a feature once it exists, so a member is not ready for a failover while it lacks
+   * a feature that the leader has, or that all other reachable balancers have. Never blocks.
    *
-   * @return whether each possible part is present, keyed by a description that completes the
-   *     sentence "It lacks ...". A description has at most 255 bytes and is the same on all
-   *     members.
+   * @return whether each possible feature is present, keyed by a noun phrase that describes the
+   *     feature to operators. A description has at most 255 bytes and is the same on all members.
    */
   default Map<String, Boolean> optionalParts() {
     return Map.of();
   }
 
   /**
-   * Called periodically with the replicated records, so that the endpoint can update the result of
-   * {@link #unprepared}. Never blocks.
+   * Checks whether the local proxy or kernel would reject any of the replicated records, and
+   * updates the warning that {@link #unprepared} returns. Called periodically. Never blocks.
    */
   default void compare(TableView table) {}
 
@@ -147,8 +146,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Receives the leader's {@link #maintenance} state, to apply it during the next write. Never
-   * blocks.
+   * Receives the leader's encoded list of enabled and disabled backends (see {@link #maintenance}).
+   * The endpoint applies the list to the local proxy during the next write. Never blocks.
    */
   default void learnMaintenance(Bytes leaderState) {}
 
@@ -168,7 +167,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
     return List.of();
   }
 
-  /** Disconnects from the local proxy or kernel in a way that the proxy or kernel tolerates. */
+  /** Disconnects cleanly from the local proxy or kernel, without disturbing its operation. */
   @Override
   void close();
 }

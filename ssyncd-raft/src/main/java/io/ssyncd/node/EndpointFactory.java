@@ -34,9 +34,10 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns what this host lacks for the kind to work. {@code ssyncd --check} and the daemon's
-   * start call it once if the kind is enabled, possibly without root. It must change nothing and
-   * return quickly. The warnings are printed or logged, and do not appear in the status.
+   * Returns a warning for each prerequisite of this record kind that is missing on this host. If
+   * the kind is enabled, this method is called once by {@code ssyncd --check} and at daemon
+   * startup, possibly without root. It must change nothing and return quickly. The warnings are
+   * printed or logged, and do not appear in the status.
    */
   default List<Warning> checkHost() {
     return List.of();

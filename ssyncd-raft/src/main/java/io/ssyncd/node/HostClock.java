@@ -30,8 +30,8 @@ public final class HostClock {
   public static final Duration LEAST_JUMP = Duration.ofSeconds(2);
 
   /**
-   * A larger backward step is not compensated, because the clock is assumed to have been wrong
-   * before the step.
+   * The largest backward clock step for which timestamps are corrected. After a larger step, the
+   * clock is assumed to have been wrong before the step.
    */
   static final Duration MAX_CORRECTED_BACKWARD_STEP = Duration.ofDays(1);
 
@@ -139,16 +139,18 @@ public final class HostClock {
   }
 
   /**
-   * Sets the clocks from which cluster time is derived; called by the node.
+   * Stores the other members' clock readings, from whose median the cluster-wide time is derived.
    *
-   * @param aheadOfSteadyMs how far each other member's wall clock is ahead of {@link #steadyMillis}
+   * @param aheadOfSteadyMs how far each other member's wall clock is ahead of this host's monotonic
+   *     clock, {@link #steadyMillis}
    */
   public synchronized void setPeerClocks(Collection<Long> aheadOfSteadyMs) {
     long before = errorMillis();
     peerClockOffsetsMs = List.copyOf(aheadOfSteadyMs);
     updateError();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
-      // Cluster time has stepped forward, although this host's clock has not.
+      // The median of the members' clocks has jumped forward, although this host's clock has not.
+      // Treat that as a forward clock step.
       recordForwardStep(steadyMillis(), before - errorMs);
     }
   }
@@ -166,7 +168,8 @@ public final class HostClock {
         peerClockOffsetsMs.isEmpty()
             ? -steppedBackMs()
             : wallMinusMonotonicMs - medianClockOffsetMs();
-    // The hysteresis keeps jitter of the estimates from shifting timestamps.
+    // Ignore small changes of the measured clock error, so that measurement jitter does not shift
+    // record timestamps.
     if (Math.abs(measured) < LEAST_JUMP.toMillis() / 2) {
       errorMs = 0;
     } else if (Math.abs(measured - errorMs) >= LEAST_JUMP.toMillis()) {
@@ -178,8 +181,8 @@ public final class HostClock {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
-      // With an even number of clocks, as in a pair, break the tie with this host's clock as it
-      // would be without its steps.
+      // An even number of clocks, as in a two-member cluster, has no middle value. Break the tie by
+      // adding this host's clock with its detected steps undone.
       clocks.add(wallMinusMonotonicMs - netStepsMs);
     }
     Collections.sort(clocks);

@@ -65,8 +65,9 @@ public interface HostRecords {
   }
 
   /**
-   * Returns the same record stored under its alternative key, or null if there is none. After an
-   * upgrade, a session can temporarily be stored both by position and by label.
+   * Looks up the same session under its other key format, and returns null if there is no such
+   * record. After an upgrade, a session can temporarily be stored under two keys: one identifies
+   * its Pound service by position, and the other by label.
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

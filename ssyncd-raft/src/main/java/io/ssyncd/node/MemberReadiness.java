@@ -70,8 +70,8 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   }
 
   /**
-   * Returns the worst readiness state among {@link #problems}. Limitations that the operator
-   * configured deliberately leave a member ready.
+   * Returns the worst readiness state among {@link #problems}. A limitation that the operator
+   * configured deliberately does not make the member unready.
    */
   public Readiness.State state() {
     return problems().values().stream().reduce(Readiness.READY, Readiness::worseOf).state();

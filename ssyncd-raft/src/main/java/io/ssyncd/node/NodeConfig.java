@@ -141,12 +141,15 @@ public record NodeConfig(
       }
     }
 
-    /** Returns whether standby sync is enabled for the feed. */
+    /**
+     * Returns whether a follower continuously writes the records of this farm, or group of tables
+     * or maps, to its proxy or kernel (standby sync).
+     */
     public boolean keeps(Feed feed) {
       return exceptions.getOrDefault(feed, kinds.contains(feed.kind()));
     }
 
-    /** Returns whether standby sync is disabled for all feeds. */
+    /** Returns whether standby sync is disabled for all farms, tables and maps. */
     public boolean isNone() {
       return kinds.isEmpty() && !exceptions.containsValue(true);
     }
@@ -185,16 +188,16 @@ public record NodeConfig(
     }
 
     /**
-     * Returns whether the track file moves the VIP to the leader. Otherwise the VIP stays where
-     * keepalived placed it.
+     * Returns whether ssyncd moves the VIP to the leader by raising the leader's VRRP priority
+     * through keepalived's track file. Otherwise the VIP stays where keepalived placed it.
      */
     public boolean drawsAddress() {
       return trackFile.isPresent() && !following.leadership();
     }
 
     /**
-     * Creates settings without keepalived's notify FIFO. Leadership follows the VIP if a VIP is
-     * configured without a track file.
+     * Creates promotion settings that do not use keepalived's notify FIFO. If a VIP is configured
+     * without a track file, Raft leadership moves to the host that holds the VIP.
      */
     public Promotion(
         List<Kind> write,
@@ -228,8 +231,9 @@ public record NodeConfig(
   public record Following(
       boolean leadership, Optional<Path> notifyFifo, List<String> instances, Duration holdDown) {
     /**
-     * The default delay before leadership follows the VIP. It gives the VIP time to move to the
-     * leader, which takes keepalived 2.2.7 3 to 4 s with its default advert_int of 1 s.
+     * The default delay before leadership moves to the VIP holder. The delay gives keepalived time
+     * to move the VIP to the leader instead, which takes 3 to 4 s with keepalived 2.2.7 and its
+     * default advert_int of 1 s.
      */
     public static final Duration HOLD_DOWN = Duration.ofSeconds(5);
 

@@ -7,10 +7,13 @@ package io.ssyncd.node;
 public enum NodeState {
   /** The member is not the leader, and only applies the replicated log. */
   FOLLOWER,
-  /** The member was elected, and is proposing the log entry that opens its epoch. */
+  /**
+   * The member was elected, and is proposing its first log entry as leader (Raft paper, section 8).
+   */
   ELECTED,
   /**
-   * The new leader has applied the entry that opens its epoch, and therefore all earlier entries.
+   * The new leader has applied its own first log entry, and therefore all entries of earlier terms
+   * (Raft paper, section 5.4.2).
    */
   CAUGHT_UP,
   /**

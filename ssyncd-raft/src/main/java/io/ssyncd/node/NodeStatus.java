@@ -212,7 +212,10 @@ public record NodeStatus(
       figures = List.copyOf(figures);
     }
 
-    /** Returns the status of a configured feed that an operator has stopped. */
+    /**
+     * Returns the status of a configured farm, or group of tables or maps, whose replication an
+     * operator has stopped.
+     */
     public static FeedStatus ofStopped(Feed feed, SinkStatus sink) {
       return new FeedStatus(
           feed,

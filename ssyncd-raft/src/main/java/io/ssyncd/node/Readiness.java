@@ -4,31 +4,31 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * Describes whether a member could take over one replicated subject now, such as a farm, the
+ * Describes whether a member could take over one replicated resource now, such as a farm, the
  * nftables maps, a file set or a dataset. A member is ready if a failover to it would move no
- * client and would be delayed by at most {@link #MAX_DELAY}. A member whose state is unknown is not
- * ready.
+ * client to another backend and would be delayed by at most {@link #MAX_DELAY}. A member whose
+ * state is unknown is not ready.
  *
- * @param impact what a failover to this member would cost
+ * @param impact the harm that a failover to this member would cause
  * @param reason a sentence fragment for operators, such as "the map inet shop clients is missing";
  *     empty if ready. The reason is sent to all members and shown on the status page, so it must
  *     contain no client data and no secret.
  * @param backlog the number of records that remain to be written; 0 if there are none or the
- *     subject has no records
+ *     resource has no records
  * @param estimate the estimated time to write the backlog
- * @param deliberate whether the operator configured this cost. A deliberate cost is displayed, but
- *     affects neither exit codes nor the choice of leader.
+ * @param deliberate whether the operator's configuration causes the impact on purpose. A deliberate
+ *     impact is displayed, but affects neither exit codes nor the choice of leader.
  */
 public record Readiness(
     Impact impact, String reason, long backlog, Duration estimate, boolean deliberate) {
 
-  /** The longest delay of a takeover that still counts as ready. */
+  /** The longest failover delay with which a member still counts as ready. */
   public static final Duration MAX_DELAY = Duration.ofSeconds(1);
 
   /** A failover would lose nothing. */
   public static final Readiness READY = new Readiness(Impact.NONE, "", 0, Duration.ZERO, false);
 
-  /** The three states that operators see. */
+  /** A member's readiness for a failover, as shown to operators. */
   public enum State {
     READY,
     CATCHING_UP,
@@ -40,17 +40,28 @@ public record Readiness(
     }
   }
 
-  /** The cost of a failover, in increasing order. A {@code switch} needs a {@code default}. */
+  /**
+   * The harm that a failover to a member would cause, in increasing order of severity. Later
+   * releases may add constants, so a {@code switch} needs a {@code default}.
+   */
   public enum Impact {
-    /** Nothing is lost or delayed. */
+    /** A failover would lose nothing and would not be delayed. */
     NONE,
-    /** The takeover waits for a backlog, which shrinks without an operator's action. */
+    /**
+     * A failover would be delayed until pending records are written. That backlog shrinks without
+     * an operator's action.
+     */
     DELAY,
-    /** Clients are served, but some lose their backend, or files or data are out of date. */
+    /**
+     * After a failover, clients would be served, but some would lose their sticky backend, or files
+     * or datasets would be out of date.
+     */
     STATE_LOST,
-    /** Clients are served, but their new sessions are not replicated. */
+    /**
+     * After a failover, clients would be served, but their new sessions would not be replicated.
+     */
     NOT_REPLICATED,
-    /** Clients are not served. */
+    /** After a failover, clients would not be served. */
     OUTAGE;
 
     /** Returns the name in JSON, such as {@code state-lost}. */
@@ -59,27 +70,42 @@ public record Readiness(
     }
   }
 
-  /** Reports a backlog that is being worked off; see {@link Impact#DELAY}. */
+  /**
+   * Creates the readiness of a member that is still writing pending records, which would delay a
+   * failover; see {@link Impact#DELAY}.
+   */
   public static Readiness catchingUp(String reason, long backlog, Duration estimate) {
     return new Readiness(Impact.DELAY, reason, backlog, estimate, false);
   }
 
-  /** Reports that a failover would move clients or use old data; see {@link Impact#STATE_LOST}. */
+  /**
+   * Creates the readiness of a member on which clients would lose their sticky backend or see
+   * outdated data after a failover; see {@link Impact#STATE_LOST}.
+   */
   public static Readiness notReady(String reason) {
     return of(Impact.STATE_LOST, reason);
   }
 
-  /** Reports a proxy that serves but sends no events; see {@link Impact#NOT_REPLICATED}. */
+  /**
+   * Creates the readiness of a member that would serve clients but not replicate their new
+   * sessions; see {@link Impact#NOT_REPLICATED}.
+   */
   public static Readiness notReplicating(String reason) {
     return of(Impact.NOT_REPLICATED, reason);
   }
 
-  /** Reports that clients would not be served at all; see {@link Impact#OUTAGE}. */
+  /**
+   * Creates the readiness of a member that could not serve clients after a failover; see {@link
+   * Impact#OUTAGE}.
+   */
   public static Readiness unavailable(String reason) {
     return of(Impact.OUTAGE, reason);
   }
 
-  /** Returns a readiness that has no backlog and that the operator did not configure. */
+  /**
+   * Creates a readiness with the given failover impact, no pending records, and the {@code
+   * deliberate} flag unset.
+   */
   public static Readiness of(Impact impact, String reason) {
     return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);
   }
@@ -98,7 +124,10 @@ public record Readiness(
     };
   }
 
-  /** Returns whether a failover has a cost that the operator did not configure. */
+  /**
+   * Returns whether a failover would cause a delay, a loss or an outage that the operator did not
+   * configure deliberately.
+   */
   public boolean isProblem() {
     return impact != Impact.NONE && !deliberate;
   }

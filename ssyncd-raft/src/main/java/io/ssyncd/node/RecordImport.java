@@ -25,7 +25,10 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   @Override
   public abstract TableView table();
 
-  /** Does nothing, because an import never writes records back to their origin. */
+  /**
+   * Ignores the notification of a proxy restart, because an import never writes records back to
+   * their origin.
+   */
   @Override
   public void replaced() {}
 

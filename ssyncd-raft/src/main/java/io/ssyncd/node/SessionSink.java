@@ -33,12 +33,13 @@ public interface SessionSink {
       throws IOException, InterruptedException, FencedException;
 
   /**
-   * Writes records that the leader has merged from another balancer. The source may be started and
-   * clients may be active, so the sink must neither lose their changes nor overwrite newer records.
-   * By default this is a {@link #write} of the affected scopes.
+   * Writes records that the leader has merged from another balancer. The local proxy may be serving
+   * clients meanwhile, so the sink must neither lose their changes nor overwrite newer records. By
+   * default, this method calls {@link #write} for the affected farms, tables or maps.
    *
-   * @param order a {@linkplain WriteOrder#ofServing serving} order for the scopes of the records
-   * @param records their current state in the order's table
+   * @param order the write parameters for those farms, tables or maps, as created by {@link
+   *     WriteOrder#ofServing}
+   * @param records the current replicated values of the merged records
    */
   default void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {

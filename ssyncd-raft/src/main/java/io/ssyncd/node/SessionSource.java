@@ -30,8 +30,9 @@ public interface SessionSource {
   void stop();
 
   /**
-   * Whether the source implements {@link #startStandby}. If it does not, it runs on the leader
-   * only. The node asks once, after it has opened the endpoint.
+   * Returns whether the source implements {@link #startStandby}, and so can report local changes
+   * while this member is a follower. Otherwise the source runs only on the leader. Called once,
+   * after the endpoint is opened.
    */
   default boolean supportsStandby() {
     return false;
@@ -50,10 +51,11 @@ public interface SessionSource {
   default void startStandby(StandbyIntake intake, long sinceMs) {}
 
   /**
-   * Chooses what to forward when a record from standby mode is newer than the replicated one and
-   * has another target. By default the newer record wins. A source that can tell that this host
-   * rebalanced the client only because it lacked the session returns the replicated target with the
-   * new time instead. Called on a thread of the node; never blocks.
+   * Resolves a conflict on a follower whose local record is newer than the replicated record and
+   * names a different backend. Returns the record to forward to the leader, by default the local
+   * one. If this host chose another backend only because it lacked the session, a source may
+   * instead return the replicated backend with the new timestamp. Called on a thread of the node;
+   * never blocks.
    */
   default SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
     return local;
@@ -74,8 +76,9 @@ public interface SessionSource {
   }
 
   /**
-   * Returns the number of records that existed locally at promotion and that policy excludes from
-   * replication until their clients return. Returns 0 while stopped. Never blocks.
+   * Returns the number of records that already existed locally when this member became leader, and
+   * that the adoption policy (such as {@code http.adopt}) excludes from replication until their
+   * clients return. Returns 0 while stopped. Never blocks.
    */
   default long notAdopted() {
     return 0;

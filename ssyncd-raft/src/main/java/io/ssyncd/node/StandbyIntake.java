@@ -10,9 +10,10 @@ import io.ssyncd.table.TableView;
  */
 public interface StandbyIntake {
   /**
-   * Queues a record, in place of any queued record with the same key. The node discards it if the
-   * VIP was elsewhere, if the cluster's record is at least as new, if an operator has cleared or
-   * purged it since, or if the queue is full.
+   * Queues a record for forwarding to the leader, replacing any queued record with the same key.
+   * The record is discarded if another host held the VIP, if the replicated record is at least as
+   * new, if an operator has cleared or purged the record since its last use, or if the queue is
+   * full.
    */
   void offer(SessionRecord record);
 

@@ -127,8 +127,9 @@ public final class Strangers {
    * assumed to have one.
    */
   private boolean hasUntrustedMembers(String gid) throws IOException {
-    Set<String> names =
-        new HashSet<>(Set.of("")); // Splitting an empty member list yields the empty string.
+    // The set starts with the empty string, because splitting a group's empty member list yields
+    // that string.
+    Set<String> names = new HashSet<>(Set.of(""));
     for (String[] user : readAccountFile("/etc/passwd")) {
       if (trustedUids.contains(Integer.valueOf(user[2]))) {
         names.add(user[0]);

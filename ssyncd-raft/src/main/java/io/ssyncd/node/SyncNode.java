@@ -491,8 +491,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns whether this member has caught up enough to apply clear commands to its kernel. For
-   * tests.
+   * Returns whether this member has caught up with the Raft log since startup, so that an
+   * operator's {@code clear} command also empties its kernel tables. For tests.
    */
   boolean isReadyForClears() {
     return requireStarted().clears.isReady();

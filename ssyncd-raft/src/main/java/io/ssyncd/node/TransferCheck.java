@@ -10,9 +10,12 @@ import org.jspecify.annotations.Nullable;
  */
 public record TransferCheck(@Nullable String target, Verdict verdict, String reason) {
 
-  /** What the caller should do. */
+  /** Whether the caller should start, postpone or refuse the leadership transfer. */
   public enum Verdict {
-    /** The target is at least as ready as the leader, or it already has the clients. */
+    /**
+     * The transfer may start, because the target is at least as ready as the leader or already
+     * receives the client traffic.
+     */
     PROCEED,
     /** The target is catching up. Check again shortly. */
     WAIT,

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *     identify a client.
  */
 public record Warning(String code, String text, Map<String, String> fields) {
-  /** Copies the fields. */
+  /** Creates a warning with an immutable, sorted copy of the fields. */
   public Warning {
     fields = fields.isEmpty() ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(fields));
   }

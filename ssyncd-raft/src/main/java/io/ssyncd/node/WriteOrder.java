@@ -29,7 +29,10 @@ public record WriteOrder(
     scopes = Set.copyOf(scopes);
   }
 
-  /** Creates an order for an operator's write or, if {@code routine} is true, for standby sync. */
+  /**
+   * Creates the parameters of a write that an operator requested or, if {@code routine} is true, of
+   * a follower's periodic write (standby sync).
+   */
   public WriteOrder(
       TableView table,
       Set<Scope> scopes,
@@ -40,7 +43,10 @@ public record WriteOrder(
     this(table, scopes, dryRun, force, fence, routine, /* promotion= */ false);
   }
 
-  /** Creates the order with which a new leader restores all records locally. */
+  /**
+   * Creates the parameters of the write with which a new leader restores all records to its proxy
+   * or kernel.
+   */
   public static WriteOrder ofPromotion(TableView table, Fence fence) {
     return new WriteOrder(
         table,
@@ -53,23 +59,27 @@ public record WriteOrder(
   }
 
   /**
-   * Returns a routine order that keeps the sink of an idle standby in sync.
+   * Creates the parameters of a follower's periodic write (standby sync) to a proxy or kernel that
+   * serves no clients.
    *
-   * @param scopes the scopes to write; empty for all scopes of the feed
+   * @param scopes the farms, tables or maps to write; empty for all that the sink handles
    */
   public static WriteOrder ofStandbySync(TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ false, fence, /* routine= */ true);
   }
 
-  /** Returns the order that carries out an operator's request on one sink. */
+  /** Creates the parameters of a write that an operator requested with {@code ssyncdctl write}. */
   public static WriteOrder ofRequest(TableView table, WriteRequest request, Fence fence) {
     Scope scope = request.scope();
     Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
     return new WriteOrder(table, scopes, request.dryRun(), request.force(), fence);
   }
 
-  /** Creates a standby sync order for a proxy that may be serving clients during the write. */
+  /**
+   * Creates the parameters of a standby sync write to a proxy that may be serving clients during
+   * the write.
+   */
   public static WriteOrder ofServing(TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
@@ -83,7 +93,7 @@ public record WriteOrder(
     return routine && force;
   }
 
-  /** Creates an order for a one-off write, such as an operator's. */
+  /** Creates the parameters of a one-off write, such as one that an operator requested. */
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {
     this(table, scopes, dryRun, force, fence, /* routine= */ false);

@@ -8,10 +8,10 @@ package io.ssyncd.session;
  * @param name the farm's name, or {@value #ALL_TABLES} for any other record kind
  */
 public record Feed(Kind kind, String name) implements Comparable<Feed> {
-  /** The feed name that stands for all tables or maps of a record kind. */
+  /** The wildcard name that selects all xt_recent tables or all nftables maps. */
   public static final String ALL_TABLES = "*";
 
-  /** The feed that covers all xt_recent tables. */
+  /** The replication unit that covers all xt_recent tables. */
   public static final Feed RECENT = new Feed(Kind.RECENT, ALL_TABLES);
 
   public Feed {
@@ -26,17 +26,17 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     }
   }
 
-  /** Returns the feed of the named Pound farm. */
+  /** Returns the replication unit for the named Pound farm. */
   public static Feed farm(String name) {
     return new Feed(Kind.HTTP, name);
   }
 
-  /** Returns the feed that covers the given farm, table or map. */
+  /** Returns the replication unit that contains the given farm, table or map. */
   public static Feed of(Scope scope) {
     return of(scope.kind(), scope.name());
   }
 
-  /** Returns the feed that covers the record with the given key. */
+  /** Returns the replication unit that contains the record with the given key. */
   public static Feed of(SessionKey key) {
     return of(key.kind(), key.scopeName());
   }
@@ -45,7 +45,7 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     return new Feed(kind, kind.isProxy() ? scopeName : ALL_TABLES);
   }
 
-  /** Returns whether the given farm, table or map belongs to this feed. */
+  /** Returns whether the given farm, table or map belongs to this replication unit. */
   public boolean covers(Scope scope) {
     return scope.kind() == kind && (!kind.isProxy() || scope.name().equals(name));
   }

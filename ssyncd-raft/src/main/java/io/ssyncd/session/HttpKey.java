@@ -5,9 +5,9 @@ package io.ssyncd.session;
  * derived from the client's request.
  *
  * @param farm the farm's name, see {@link Scope#MAX_FARM_BYTES}
- * @param listener the listener's position in pound.cfg or its label (see {@link #FIRST_LABEL}), an
- *     unsigned 32-bit number
- * @param service the service's position in its listener or its label, an unsigned 32-bit number
+ * @param listener the listener's position in pound.cfg, or its label (a stable ID, see {@link
+ *     #FIRST_LABEL}); an unsigned 32-bit number
+ * @param service the service's position in its listener, or its label; an unsigned 32-bit number
  * @param key 1 to {@value #MAX_KEY_BYTES} arbitrary bytes; a secret if the service's session type
  *     is BASIC
  */

@@ -4,8 +4,8 @@ package io.ssyncd.session;
  * An immutable Pound sticky session, which binds a client to a backend.
  *
  * @param key the session's identity
- * @param backend the backend's position in its service, or its label if the key has labels; an
- *     unsigned 32-bit number
+ * @param backend the backend's position in its service, or its stable ID if {@link
+ *     HttpKey#isLabelled} is true; an unsigned 32-bit number
  * @param address the backend's IP address as Pound sent it (text, without a port), 0 to {@value
  *     #MAX_ADDRESS_BYTES} bytes
  * @param lastAccessMs wall-clock milliseconds since 1970; Pound stores whole seconds

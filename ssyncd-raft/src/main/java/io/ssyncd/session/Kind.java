@@ -50,8 +50,8 @@ public enum Kind {
   }
 
   /**
-   * Returns whether the source of this kind compensates for backward clock steps, so that record
-   * timestamps never decrease.
+   * Returns whether the timestamps of this kind's records never decrease, because the code that
+   * reads them compensates for backward clock steps.
    */
   public boolean hasMonotonicTimes() {
     return this == NFT;

@@ -1,8 +1,8 @@
 package io.ssyncd.session;
 
 /**
- * One immutable change to the replicated records. Sources report mutations, and log entries carry
- * them in batches.
+ * One immutable change to the replicated records: an insert or update, a deletion, or a clear. Raft
+ * log entries carry mutations in batches.
  */
 public sealed interface Mutation {
   /** Returns the farm, table or map that this mutation changes. */

@@ -1,8 +1,8 @@
 package io.ssyncd.session;
 
 /**
- * Identifies a record that the cluster stores as uninterpreted bytes. Only the source and the sink
- * of the record's kind decode them.
+ * Identifies a record that the cluster stores as uninterpreted bytes, such as an nftables element.
+ * Only the code that reads and restores that kind of record decodes the bytes.
  *
  * @param scope the map or table of the record; its kind must not be {@code HTTP} or {@code RECENT}
  * @param key 1 to {@value #MAX_KEY_BYTES} bytes

@@ -5,7 +5,7 @@ package io.ssyncd.session;
  *
  * @param key the record's identity
  * @param usedMs the time of last use, in wall-clock milliseconds since 1970
- * @param value 0 to {@value #MAX_VALUE_BYTES} bytes that the source and the sink interpret; times
+ * @param value 0 to {@value #MAX_VALUE_BYTES} bytes in a format that the record kind defines; times
  *     in the value must be relative to {@code usedMs}, because the hosts' clocks differ
  */
 public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements SessionRecord {

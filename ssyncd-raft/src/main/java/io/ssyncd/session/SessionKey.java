@@ -19,7 +19,8 @@ public sealed interface SessionKey permits HttpKey, RecentKey, OpaqueKey {
 
   /**
    * Returns whether the key identifies its Pound service by labels (stable IDs) instead of
-   * positions in pound.cfg. The first release would misread labels as positions.
+   * positions in pound.cfg. A member that runs ssyncd's first release would misread labels as
+   * positions.
    */
   default boolean isLabelled() {
     return false;

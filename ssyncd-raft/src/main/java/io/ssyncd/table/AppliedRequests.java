@@ -27,7 +27,10 @@ final class AppliedRequests {
 
   private final LinkedHashMap<UUID, RequestResult> requests = new LinkedHashMap<>();
 
-  /** The latest clear or purge time for each target, derived from the remembered request IDs. */
+  /**
+   * The time at which an operator last cleared or purged each farm, table, map or record kind. The
+   * times are decoded from the remembered request IDs.
+   */
   private final Map<DropWatermark.Target, Long> watermarks = new HashMap<>();
 
   private long hashSum;
@@ -56,8 +59,8 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
-        // Recompute from the remaining requests, because a member that loads a snapshot must get
-        // the same watermarks.
+        // Recompute the clear and purge times from the remaining requests, because a member that
+        // loads a snapshot must arrive at the same values.
         watermarks.clear();
         requests
             .keySet()
@@ -70,7 +73,10 @@ final class AppliedRequests {
     watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
   }
 
-  /** See {@link TableView#dropWatermarkMs}. */
+  /**
+   * Returns when an operator last cleared or purged the farm, table or map, or empty if no
+   * remembered request did so.
+   */
   OptionalLong watermarkMs(Scope scope) {
     if (watermarks.isEmpty()) {
       return OptionalLong.empty();

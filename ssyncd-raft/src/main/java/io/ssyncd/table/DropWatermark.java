@@ -16,11 +16,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A watermark is replicated as the request ID of a command. Every release keeps recent request
  * IDs in its snapshots and digest, so members that predate watermarks still store and forward them.
- * The ID is a version 8 UUID; all other request IDs are version 4.
- *
- * <pre>
- * atMs u48 | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32
- * </pre>
+ * The ID is a version 8 UUID; all other request IDs are version 4. Its bit layout is {@code atMs
+ * u48 | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32}.
  *
  * @param atMs milliseconds since 1970
  */
@@ -28,8 +25,9 @@ public record DropWatermark(Target target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * The operation for a command whose only purpose is to replicate a watermark in its request ID.
-   * The operation clears a nonexistent farm, so it changes no record in any release.
+   * An operation that changes no record in any release, because it clears a nonexistent farm. A
+   * command carries this operation when its only purpose is to replicate the purge time that is
+   * encoded in its request ID.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

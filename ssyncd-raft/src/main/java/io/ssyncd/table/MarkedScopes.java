@@ -7,8 +7,9 @@ import java.util.TreeMap;
 
 /**
  * The record count and digest of each farm, table and map at a digest checkpoint ({@link
- * TableMark}). Used to locate a difference between members. Each member computes these values
- * itself and keeps them only for the newest checkpoint. Snapshots do not include them.
+ * TableMark}), which is a log index at which members compare their state. The values show where two
+ * members differ. Each member computes them itself and keeps them only for the newest checkpoint.
+ * Snapshots do not include them.
  *
  * @param index the log index of the checkpoint
  * @param scopes the farms, tables and maps that held records at that index

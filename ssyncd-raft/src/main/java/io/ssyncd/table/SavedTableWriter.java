@@ -66,7 +66,10 @@ public final class SavedTableWriter {
     return saved;
   }
 
-  /** Counts the Pound sessions if {@code proxy} is true, and otherwise the xt_recent entries. */
+  /**
+   * Counts the Pound sessions and xt_recent entries whose kind matches {@code selected}. Records of
+   * other kinds are never counted.
+   */
   private static long count(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() && selected.test(kind))

@@ -89,11 +89,12 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Creates an empty state with additional state machines that share the log. Each one applies the
-   * {@link Entry.Service} entries with its code, and is included in snapshots and in the digest.
+   * Creates an empty state with additional state machines that share the Raft log. Each state
+   * machine applies the {@link Entry.Service} entries that carry its numeric code, and is included
+   * in snapshots and in the digest.
    *
-   * @param services the state machines by code; they run on the applying thread under the write
-   *     lock, so they must return quickly
+   * @param services the state machines by code; they run on the thread that applies log entries,
+   *     under the write lock, so they must return quickly
    */
   public SessionTable(Map<Integer, ? extends StateMachine> services) {
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
@@ -154,7 +155,8 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Takes a snapshot without copying the records, so the duration hardly depends on their number.
+   * Takes a snapshot for log compaction (Raft paper, section 7). The records are not copied, so the
+   * duration hardly depends on their number.
    */
   @Override
   public StateMachine.Snapshot takeSnapshot() throws IOException {
@@ -212,7 +214,10 @@ public final class SessionTable implements TableView, StateMachine {
     return mutations.get();
   }
 
-  /** Returns the most recent digest checkpoints, oldest first. */
+  /**
+   * Returns the most recent digest checkpoints, oldest first. A checkpoint is the checksum of the
+   * replicated state at a log index at which the members compare their state.
+   */
   public List<TableMark> marks() {
     return withReadLock(s -> List.copyOf(s.marks));
   }
@@ -256,8 +261,8 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the sequence number of the last batch applied in the current epoch, or 0 if there is
-   * none.
+   * Returns the sequence number of the last batch of changes that was applied in the current epoch
+   * (the period of one leader's writes), or 0 if there is none.
    */
   public long sequence() {
     return withReadLock(s -> s.sequence);

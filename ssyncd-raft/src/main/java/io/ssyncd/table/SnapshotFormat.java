@@ -3,23 +3,26 @@ package io.ssyncd.table;
 import java.util.zip.CRC32C;
 
 /**
- * Defines the binary format of a Raft snapshot. Integers are big-endian. Names are UTF-8 with a
- * one-byte length prefix. The fields are, in order:
+ * Defines the binary format of a Raft snapshot (Raft paper, section 7). Integers are big-endian.
+ * Names are UTF-8 with a one-byte length prefix. The fields are, in order:
  *
  * <ul>
  *   <li>{@code magic "SSYNCDT1" | version u16 = 1, 2 or 3}
- *   <li>Optional formats in use, from version 3: {@code n u8, form u8[n]}; see {@link
+ *   <li>Codes of the optional formats in use, from version 3: {@code n u8, code u8[n]}; see {@link
  *       io.ssyncd.log.EntryCodec}
- *   <li>{@code appliedIndex i64 | epoch i64 | sequence i64 | 0 u8, or 1 u8 and the ingester's name}
- *   <li>Started feeds, then stopped feeds: {@code n u32, each: kind u8 | name}
+ *   <li>{@code appliedIndex i64 | epoch i64 | sequence i64 | 0 u8, or 1 u8 and the name of the
+ *       member whose changes are accepted}
+ *   <li>Farms and record kinds whose replication was started, then those that were stopped: {@code
+ *       n u32, each: kind u8 | name}
  *   <li>Requests, at most 4096, oldest first: {@code n u32, each: request u64 u64 | index i64 |
  *       outcome u8}
  *   <li>Digest checkpoints, at most 16, oldest first: {@code n u32, each: request u64 u64 | index
  *       i64 | digest u64}
  *   <li>Staged restore, from version 2: {@code 0 u8, or 1 u8 | request u64 u64 | savedAtMs i64 |
  *       parts u32 | scopes}
- *   <li>Scopes: {@code n u32, each: kind u8 | name | n u32, at least 1, each: length u16 | record}
- *   <li>Additional state machines, from version 3: {@code n u8, each: form u8 | n u16, state[n],
+ *   <li>Scopes (farms, tables and maps): {@code n u32, each: kind u8 | name | n u32, at least 1,
+ *       each: length u16 | record}
+ *   <li>Additional state machines, from version 3: {@code n u8, each: code u8 | n u16, state[n],
  *       ... | 0 u16}
  *   <li>{@code digest u64}, then the {@link CRC32C} (u32) of all preceding bytes
  * </ul>

@@ -43,8 +43,8 @@ final class SnapshotReader {
     try {
       return reader.read();
     } catch (IllegalArgumentException e) {
-      // The constructors and factories of scopes, feeds, kinds and outcomes throw this exception
-      // for invalid values.
+      // An IllegalArgumentException means that the snapshot contains an invalid name, record kind
+      // or outcome code.
       throw reader.from.corruptionError(String.valueOf(e.getMessage()), e);
     }
   }

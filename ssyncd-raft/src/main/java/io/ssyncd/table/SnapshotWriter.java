@@ -161,8 +161,9 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   }
 
   /**
-   * Verifies the records against the incrementally maintained digest. No member could load a
-   * snapshot with a mismatch, and the log before the snapshot would already be compacted.
+   * Verifies that the written records match the incrementally maintained digest. A snapshot with a
+   * mismatch must not be stored, because no member could load it and the log entries that it
+   * replaces would be deleted.
    */
   private static void verifyHashSum(PackedRecordList scope, long sum) throws IOException {
     if (sum != scope.hashSum()) {

@@ -12,7 +12,8 @@ import java.util.TreeMap;
  * A consistent view of all replicated records at one log index.
  *
  * @param index the index of the last applied entry
- * @param epoch the index of the last applied OPEN entry
+ * @param epoch the log index at which the current leader's period of writes began; see {@link
+ *     TableView#epoch}
  * @param digest the digest of only the records, as 16 hexadecimal digits; see {@link TableDigest}
  * @param records the records by farm, table or map
  */

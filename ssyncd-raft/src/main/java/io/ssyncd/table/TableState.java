@@ -22,7 +22,10 @@ import org.jspecify.annotations.Nullable;
  * deterministic: they use no clock, randomness, configuration or hash table order. Not thread-safe.
  */
 final class TableState {
-  /** The maximum number of digest checkpoints that are kept. */
+  /**
+   * The maximum number of digest checkpoints that are kept. A checkpoint is the checksum of the
+   * replicated state at a log index at which the members compare their state.
+   */
   static final int MAX_MARKS = 16;
 
   long appliedIndex;
@@ -135,8 +138,8 @@ final class TableState {
         return Outcome.GAP;
       }
       scopes = staged.mergeWithLiveRecords(scopes);
-      // End the epoch, so that batches that the leader collected before the restore are rejected as
-      // stale.
+      // Start a new epoch, so that batches of changes that the leader built before the restore are
+      // rejected as stale.
       epoch = index;
       sequence = 0;
       ingester = null;
@@ -187,9 +190,9 @@ final class TableState {
   }
 
   /**
-   * Returns the digest of the records, requests, feeds, epoch, ingester, sequence, staged restore
-   * and additional state machines. Earlier digest checkpoints are excluded, because a past mismatch
-   * would otherwise persist after the state was repaired.
+   * Returns the checksum of the whole replicated state: the records, remembered requests, metadata,
+   * staged restore and additional state machines. The saved results of earlier comparisons are
+   * excluded, because a past mismatch would otherwise persist after the state was repaired.
    */
   long digest() {
     StagedRestore staged = restoring;
@@ -206,7 +209,7 @@ final class TableState {
   private long metadataDigest() {
     StringBuilder text = new StringBuilder();
     text.append(ingester == null ? "-" : ingester.length() + " " + ingester);
-    // NUL is a safe separator, because feed names cannot contain it.
+    // NUL is a safe separator, because farm names cannot contain it.
     startedFeeds.forEach(feed -> text.append("\0+").append(feed));
     stoppedFeeds.forEach(feed -> text.append("\0-").append(feed));
     byte[] utf8 = text.toString().getBytes(StandardCharsets.UTF_8);

@@ -30,8 +30,9 @@ public interface TableView {
 
   /**
    * Returns when an operator last cleared the farm, table or map or purged any of its records, or
-   * empty if that never happened. The value is in cluster time unless a view converts it. Unlike
-   * {@link #droppedAtMs}, the value is replicated and survives restarts and snapshots.
+   * empty if that never happened. The time is in milliseconds by the cluster's clock, unless an
+   * implementation converts it to this host's clock. Unlike {@link #droppedAtMs}, the value is
+   * replicated and survives restarts and snapshots.
    */
   default OptionalLong dropWatermarkMs(Scope scope) {
     return OptionalLong.empty();
@@ -63,9 +64,9 @@ public interface TableView {
   List<SessionRecord> records(Scope scope);
 
   /**
-   * Counts records in groups, without decoding all records where possible. Maps one record of each
-   * group to the group's size. All records of a group belong to the same service, but one service
-   * may have several groups.
+   * Counts the records of one farm, table or map in groups, where possible without decoding every
+   * record. The result maps one representative record of each group to the group's size. All
+   * sessions of a group belong to the same Pound service, but one service may have several groups.
    */
   default Map<SessionRecord, Integer> groups(Scope scope) {
     Map<SessionRecord, Integer> groups = new HashMap<>();
@@ -92,8 +93,9 @@ public interface TableView {
   SortedSet<Feed> stoppedFeeds();
 
   /**
-   * Returns the current epoch: the log index of the last applied OPEN entry or completed restore,
-   * or 0 if there is none.
+   * Returns the current epoch, which identifies the period in which one leader may commit records.
+   * The value is the log index of the last applied OPEN entry or completed restore, or 0 if there
+   * is none.
    */
   long epoch();
 

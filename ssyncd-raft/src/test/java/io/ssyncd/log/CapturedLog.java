@@ -9,7 +9,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** Collects the lines of one class's logger, from INFO up, until it is closed. Thread-safe. */
+/**
+ * Captures the messages of one class's logger at INFO level and above, until closed. Thread-safe.
+ */
 public final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
   private final List<ILoggingEvent> events = new CopyOnWriteArrayList<>();
   private final Logger logger;
@@ -20,7 +22,7 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
     this.originalLevel = logger.getLevel();
   }
 
-  /** Starts to collect. */
+  /** Starts capturing the messages that the given class logs. */
   public static CapturedLog of(Class<?> source) {
     CapturedLog captured = new CapturedLog((Logger) LoggerFactory.getLogger(source));
     captured.start();
@@ -29,7 +31,7 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
     return captured;
   }
 
-  /** Returns the messages of one level, oldest first. */
+  /** Returns the captured log messages of the given level, oldest first. */
   public List<String> messagesAt(Level level) {
     return events.stream()
         .filter(event -> event.getLevel().equals(level))

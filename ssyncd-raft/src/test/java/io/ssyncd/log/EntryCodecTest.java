@@ -171,7 +171,8 @@ class EntryCodecTest {
     for (int at = 0; at < bytes.length; at++) {
       byte[] flipped = bytes.clone();
       flipped[at] = (byte) 0xFF;
-      decodeOrRefuse(flipped); // The first time pays for classes and messages.
+      // Measure the second decode, because the first also allocates memory for class loading.
+      decodeOrRefuse(flipped);
       long before = ThreadAllocations.bytes();
       decodeOrRefuse(flipped);
       assertThat(ThreadAllocations.bytes() - before).isLessThan(64 * 1024);
@@ -194,7 +195,7 @@ class EntryCodecTest {
   private static void decodeOrRefuse(byte[] bytes) {
     try {
       Entry read = EntryCodec.decode(bytes);
-      // What reads as an entry is one: it can be written, and reads the same again.
+      // Any entry that decodes successfully must survive an encode and decode round trip.
       assertThat(EntryCodec.decode(EntryCodec.encode(read))).isEqualTo(read);
     } catch (MalformedEntryException e) {
       assertThat(e.offset()).isBetween(0, bytes.length);
@@ -214,7 +215,10 @@ class EntryCodecTest {
         .hasMessageMatching(".*\\b1 .*trailing.*");
   }
 
-  /** Members of different releases read these bytes: they change only with the version. */
+  /**
+   * Members running different releases exchange these bytes, so the encoding may change only with a
+   * new format version.
+   */
   @Test
   void encodingMatchesGoldenBytes() {
     assertThat(hex(new Entry.Open("lb1", REQUEST)))

@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** Members of one log in this JVM, on a loopback network of its own. */
+/** A test cluster whose Raft members all run in this JVM, each on its own loopback address. */
 public final class LogCluster implements AutoCloseable {
   public static final Duration TIMEOUT = Duration.ofSeconds(45);
 
@@ -33,7 +33,7 @@ public final class LogCluster implements AutoCloseable {
   private final Map<String, LogConfig.MemberAddress> newcomers = new HashMap<>();
   private final Map<String, Node> nodes = new LinkedHashMap<>();
 
-  /** A started member. */
+  /** A running cluster member, with its log, state machine and listener. */
   public record Node(
       String name, ReplicatedLog log, RecordingMachine machine, RecordingListener listener) {
     public Committed propose(String entry) throws Exception {
@@ -49,7 +49,7 @@ public final class LogCluster implements AutoCloseable {
     }
   }
 
-  /** All that a log still has. */
+  /** Returns all committed entries that have not been compacted away. */
   static List<LoggedEntry> read(ReplicatedLog log) throws Exception {
     List<LoggedEntry> all = new ArrayList<>();
     try (LogCursor cursor = log.read()) {
@@ -62,7 +62,7 @@ public final class LogCluster implements AutoCloseable {
     return all;
   }
 
-  /** Where a log begins. */
+  /** Returns the index at which the log starts after compaction. */
   static long firstIndex(ReplicatedLog log) throws Exception {
     try (LogCursor cursor = log.read()) {
       return cursor.next().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS).begin();
@@ -98,7 +98,10 @@ public final class LogCluster implements AutoCloseable {
         Durability.OS);
   }
 
-  /** A member that the others' configurations do not name; its own names it and some of them. */
+  /**
+   * Returns the configuration of a new member that the existing members do not know yet. The
+   * configuration lists the new member and the given seed members.
+   */
   public LogConfig newMemberConfig(String name, String... seeds) {
     SortedMap<String, LogConfig.MemberAddress> known = new TreeMap<>();
     known.put(
@@ -122,12 +125,12 @@ public final class LogCluster implements AutoCloseable {
         like.durability());
   }
 
-  /** Starts a member as a configuration of one's own says. */
+  /** Starts a member with a custom configuration. */
   public Node start(LogConfig config) throws LogRefusedException {
     return start(config, new RecordingMachine());
   }
 
-  /** Empties the directory of a member that does not run. */
+  /** Deletes the data directory of a stopped member. */
   public void wipe(String name) throws IOException {
     try (Stream<Path> files = Files.walk(directory.resolve(name))) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
@@ -199,7 +202,7 @@ public final class LogCluster implements AutoCloseable {
     killer.accept(nodes.remove(name).log());
   }
 
-  /** Waits until all members have applied as much as the one that has most, and agree. */
+  /** Waits until all running members have applied the same entries. */
   public void awaitConvergence() {
     await()
         .atMost(TIMEOUT)

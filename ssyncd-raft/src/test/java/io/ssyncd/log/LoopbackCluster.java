@@ -14,9 +14,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replicated log of several members in one JVM, without any consensus: who leads, who is cut off,
- * whose proposals wait, are lost or are committed without an answer, all by command. What was
- * committed outlives its members, as on disks.
+ * Simulates a replicated log with several members in one JVM, without running Raft. The test
+ * chooses the leader, isolates members, and delays or drops proposals and responses. Committed
+ * entries survive member restarts.
  */
 public final class LoopbackCluster implements AutoCloseable {
   private final Path directory;
@@ -36,7 +36,10 @@ public final class LoopbackCluster implements AutoCloseable {
   private long term;
   private boolean refuseTransfers;
 
-  /** Members that are not open yet; those whose name begins with a w are witnesses. */
+  /**
+   * Creates a cluster whose members are not started yet. A member whose name starts with "w" is a
+   * witness.
+   */
   public LoopbackCluster(Path directory, String... names) {
     this.directory = directory;
     int port = 1;
@@ -45,7 +48,7 @@ public final class LoopbackCluster implements AutoCloseable {
     }
   }
 
-  /** What a member of this cluster is told. */
+  /** Returns the log configuration of the named member. */
   public LogConfig config(String name) {
     return new LogConfig(
         name,
@@ -57,50 +60,53 @@ public final class LoopbackCluster implements AutoCloseable {
         Durability.OS);
   }
 
-  /** A new log for a member, not started. */
+  /** Creates an unstarted log for the named member. */
   public LoopbackLog log(String name) {
     return new LoopbackLog(this, name);
   }
 
-  // ---- commands of tests ----
+  // ---- Fault injection and inspection for tests ----
 
-  /** Makes a member the leader; a former one that is cut off does not hear of it. */
+  /** Makes the named member the leader in a new term. Isolated members are not notified. */
   public synchronized void elect(String name) {
     term++;
     leader = name;
     announceLeader();
   }
 
-  /** From now on all others take a member's clock for so far ahead of their own. */
+  /** Makes all other members report the named member's clock as ahead by the given duration. */
   public synchronized void setClockOffset(String name, Duration ahead) {
     clocks.put(name, new ClockOffset(ahead, Duration.ofMillis(1)));
   }
 
-  /** Nobody leads. */
+  /** Starts a new term that has no leader. */
   public synchronized void depose() {
     term++;
     leader = null;
     announceLeader();
   }
 
-  /** A member neither hears nor is heard. */
+  /** Disconnects the named member from all other members. */
   public synchronized void cut(String name) {
     cut.add(name);
   }
 
-  /** It hears and is heard again, and learns what it missed. */
+  /**
+   * Reconnects an isolated member, which then learns the current leader and applies the entries it
+   * missed.
+   */
   public synchronized void heal(String name) {
     cut.remove(name);
     announceLeader();
     deliver();
   }
 
-  /** A member's proposals wait. */
+  /** Queues the member's future proposals until {@link #release} is called. */
   public synchronized void hold(String name) {
     held.putIfAbsent(name, new ArrayList<>());
   }
 
-  /** Those that waited are committed now, whoever leads. */
+  /** Commits the member's queued proposals, even if the leader has changed since they were made. */
   public synchronized void release(String name) {
     List<Runnable> waiting = held.remove(name);
     if (waiting != null) {
@@ -108,37 +114,45 @@ public final class LoopbackCluster implements AutoCloseable {
     }
   }
 
-  /** How many proposals of a member wait. */
   public synchronized int heldProposalCount(String name) {
     return held.getOrDefault(name, List.of()).size();
   }
 
-  /** A member's next proposals are committed, but it is told that nobody knows. */
+  /**
+   * Commits the member's next {@code count} proposals, but fails their futures as if the responses
+   * were lost.
+   */
   public synchronized void dropResponses(String name, int count) {
     unanswered.put(name, count);
   }
 
-  /** A member's next proposals are not committed. */
+  /** Fails the member's next {@code count} proposals without committing them. */
   public synchronized void loseProposals(String name, int count) {
     lost.put(name, count);
   }
 
-  /** A member's next proposals are not committed, but it is told that they are: a broken log. */
+  /**
+   * Simulates a broken log: the member's next {@code count} proposals succeed but are not
+   * committed.
+   */
   public synchronized void acknowledgeWithoutCommitting(String name, int count) {
     falseAcknowledgements.put(name, count);
   }
 
-  /** A member's next entries reach its table as garbage: a bad disk, or a bug. */
+  /**
+   * Delivers garbage instead of the next {@code count} entries to the member's state machine, as a
+   * bad disk or a bug would.
+   */
   public synchronized void corruptEntries(String name, int count) {
     garbled.put(name, count);
   }
 
-  /** Leadership stays where it is, whoever asks. */
+  /** Sets whether all leadership transfer requests fail. */
   public synchronized void refuseTransfers(boolean refuse) {
     refuseTransfers = refuse;
   }
 
-  /** To whom leadership was asked to go, in order. */
+  /** Returns the target members of all requested leadership transfers, oldest first. */
   public synchronized List<String> transfers() {
     return List.copyOf(transfers);
   }
@@ -147,7 +161,7 @@ public final class LoopbackCluster implements AutoCloseable {
     return List.copyOf(entries);
   }
 
-  /** Commits bytes as if somebody had proposed them. */
+  /** Commits an entry directly, without a proposing member, and returns its log index. */
   public synchronized long commit(byte[] entry) {
     entries.add(entry);
     deliver();
@@ -158,7 +172,7 @@ public final class LoopbackCluster implements AutoCloseable {
     return leader;
   }
 
-  /** Ends a member as the death of its process would. */
+  /** Stops the named member abruptly, as if its process had crashed. */
   public synchronized void crash(String name) {
     LoopbackLog gone = open.remove(name);
     if (gone != null) {
@@ -169,7 +183,7 @@ public final class LoopbackCluster implements AutoCloseable {
     }
   }
 
-  // ---- for the logs ----
+  // ---- Called by LoopbackLog ----
 
   synchronized void join(LoopbackLog log) {
     open.put(log.name(), log);
@@ -306,7 +320,10 @@ public final class LoopbackCluster implements AutoCloseable {
     return addresses.containsKey(name);
   }
 
-  /** The log of a member that is in reach; null if it is not. */
+  /**
+   * Returns the log of {@code member}, or null if that member is stopped or either member is
+   * isolated.
+   */
   synchronized @Nullable LoopbackLog reachableLog(String asker, String member) {
     return cut.contains(asker) || cut.contains(member) ? null : open.get(member);
   }

@@ -11,7 +11,10 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A member of a {@link LoopbackCluster}; applies and announces on threads of its own. */
+/**
+ * The simulated log of one {@link LoopbackCluster} member. One thread applies entries and another
+ * notifies the listener.
+ */
 public final class LoopbackLog implements ReplicatedLog {
   private volatile boolean electedAfterTimeout;
   private final LoopbackCluster cluster;
@@ -27,7 +30,7 @@ public final class LoopbackLog implements ReplicatedLog {
   private volatile long applied;
   private volatile boolean ended;
 
-  /** Called with each status before whoever asked has it. */
+  /** Test hook that receives each status just before {@code status()} returns it. */
   public volatile Consumer<LogStatus> onStatus = status -> {};
 
   private volatile @Nullable Questions questions;
@@ -84,7 +87,7 @@ public final class LoopbackLog implements ReplicatedLog {
         });
   }
 
-  /** Says that this log has halted. */
+  /** Simulates a fatal log error: makes this member inactive and notifies the listener. */
   public void halt(String reason) {
     role = Role.INACTIVE;
     run(announcer, () -> listener.halted(reason));
@@ -95,7 +98,10 @@ public final class LoopbackLog implements ReplicatedLog {
     successorOrder = newMerit;
   }
 
-  /** The order in which it was told to prefer heirs, the best last. */
+  /**
+   * Returns the comparator that ranks candidates for a leadership transfer, with the best candidate
+   * last.
+   */
   public Comparator<LogMember> successorOrder() {
     return successorOrder;
   }
@@ -162,7 +168,10 @@ public final class LoopbackLog implements ReplicatedLog {
     return CompletableFuture.completedFuture(null);
   }
 
-  /** Makes this member's later elections look like the result of a failure. */
+  /**
+   * Makes this member report that it was elected after an election timeout rather than by a
+   * handover.
+   */
   public void electAfterTimeouts() {
     electedAfterTimeout = true;
   }
@@ -187,7 +196,7 @@ public final class LoopbackLog implements ReplicatedLog {
     return cluster.change(name, () -> cluster.remove(member));
   }
 
-  /** In parts of two entries. */
+  /** Returns a cursor that reads at most two entries per slice. */
   @Override
   public LogCursor read() {
     return new LogCursor() {

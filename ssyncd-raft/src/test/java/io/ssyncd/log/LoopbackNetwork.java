@@ -7,12 +7,12 @@ import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Addresses of this machine's loopback network (127/8) that nobody else uses, all with one port. A
- * free port of 127.0.0.1 that a test has found may be another test's before a member listens there,
- * or while it is down; of these addresses nothing is handed out to anybody.
+ * A random, unused /24 range within 127.0.0.0/8, in which all members use the same port. Free ports
+ * on 127.0.0.1 are not safe to use, because another test can take a port before a member binds it
+ * or while the member is down.
  */
 public final class LoopbackNetwork {
-  /** Of all addresses; below the ports that the kernel chooses. */
+  /** The port that every test member listens on. It is below the kernel's ephemeral port range. */
   public static final int PORT = 7777;
 
   private static final int TRIES = 100;
@@ -23,7 +23,7 @@ public final class LoopbackNetwork {
     this.prefix = prefix;
   }
 
-  /** A network where nobody listens. */
+  /** Picks a random loopback range whose first address has the test port free. */
   public static LoopbackNetwork unused() {
     ThreadLocalRandom random = ThreadLocalRandom.current();
     for (int i = 0; i < TRIES; i++) {
@@ -35,7 +35,7 @@ public final class LoopbackNetwork {
     throw new IllegalStateException("no free loopback addresses for port " + PORT);
   }
 
-  /** The address of one member; numbers from 1 to 254. */
+  /** Returns the IP address with the given host number, from 1 to 254. */
   public String address(int number) {
     return prefix + number;
   }

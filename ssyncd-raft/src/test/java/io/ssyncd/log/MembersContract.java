@@ -11,14 +11,19 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What every {@link ReplicatedLog} keeps while its members change. */
+/**
+ * Contract tests for membership changes, which every {@link ReplicatedLog} implementation must
+ * pass.
+ */
 public abstract class MembersContract {
   @TempDir Path directory;
 
-  /** A log that was not started yet, with small files where the adapter has any. */
+  /**
+   * Creates an unstarted log. An implementation that stores segment files should use small ones.
+   */
   protected abstract ReplicatedLog create(LogConfig config);
 
-  /** Ends a log as the death of its process would. */
+  /** Stops the log abruptly, as if its process had crashed. */
   protected abstract void kill(ReplicatedLog log);
 
   private LogCluster cluster(int members) throws Exception {
@@ -72,7 +77,8 @@ public abstract class MembersContract {
             .extracting(LogMember::address)
             .containsExactly(newcomer.self().text());
       }
-      // Three of four are a majority, and the new one is of them.
+      // After one original member is killed, the quorum of three out of four needs the new member's
+      // vote.
       cluster.kill(
           cluster.followers().stream().filter(n -> !n.equals(fourth)).findFirst().get().name());
       assertThat(fourth.propose("with its vote").outcome()).isEqualTo(Outcome.APPLIED);
@@ -152,7 +158,8 @@ public abstract class MembersContract {
       for (Node node : cluster.all()) {
         node.log().snapshot().get(20, TimeUnit.SECONDS);
       }
-      // Twice: the leader has sent the snapshot before.
+      // Wipe the member twice, so that the leader has to resend a snapshot that it already sent
+      // once.
       for (int round = 0; round < 2; round++) {
         cluster.kill(away);
         cluster.wipe(away);
@@ -178,7 +185,7 @@ public abstract class MembersContract {
       await().atMost(LogCluster.TIMEOUT).until(() -> !gone.log().status().quorum());
       assertThat(cluster.leader().log().status().term()).isEqualTo(term);
       assertThat(gone.machine().size()).isZero();
-      // With what it has it may come back.
+      // A removed member can be added again with its existing data directory.
       cluster.leader().log().addMember(gone.name(), cluster.config(gone.name()).self()).get();
       cluster.awaitConvergence();
       awaitVoters(cluster, "m1", "m2", "m3");
@@ -252,7 +259,7 @@ public abstract class MembersContract {
       assertThatThrownBy(() -> add(cluster.leader(), fifth))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContaining("m4");
-      // One that never came is taken out again.
+      // Removing the member that never started allows the next membership change.
       remove(cluster.leader(), "m4");
       add(cluster.leader(), fifth);
       cluster.start(fifth);
@@ -276,7 +283,8 @@ public abstract class MembersContract {
       for (String name : List.of("m1", "m2", "m4")) {
         cluster.kill(name);
       }
-      // The files of m1 and m2 name m3 and not m4.
+      // The static configurations of m1 and m2 are stale: they list the removed m3 and omit the
+      // added m4.
       cluster.start("m1");
       cluster.start("m2");
       cluster.start(newcomer);

@@ -14,7 +14,9 @@ class MinuteRationTest {
     return ration.toSay(BEGIN + time.toNanos());
   }
 
-  /** An instance that keepalived sends from state to state filled the log. */
+  /**
+   * Regression test: a keepalived instance that kept changing state flooded the log with messages.
+   */
   @Test
   void limitsLogLinesPerMinuteAndCountsSuppressedOnes() {
     assertThat(at(Duration.ZERO)).hasValue(0);

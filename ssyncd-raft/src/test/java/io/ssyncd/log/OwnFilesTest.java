@@ -43,7 +43,10 @@ class OwnFilesTest {
     assertThat(mode(outside)).isEqualTo("rw-r--r--");
   }
 
-  /** Closing /var/lib would end every other daemon of the host. */
+  /**
+   * Restricting a shared directory such as /var/lib to one user would break the host's other
+   * daemons.
+   */
   @Test
   void leavesPermissionsOfSharedDirectoryUnchanged() throws IOException {
     Path theirs = with("rwxr-xr-x", Files.createDirectory(directory.resolve("postgresql")));

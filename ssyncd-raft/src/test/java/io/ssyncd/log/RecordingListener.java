@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Remembers what it heard, and from which threads. */
+/** A log listener that records each event and the thread that delivered it. */
 public final class RecordingListener implements LogListener {
   private final List<String> events = new ArrayList<>();
   private final Set<String> threads = new HashSet<>();

@@ -9,7 +9,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A state machine that remembers everything it was given, and complains of what it must not be. */
+/**
+ * A state machine that records every applied entry, and throws if the log indexes do not increase.
+ */
 public class RecordingMachine implements StateMachine {
   private final List<Applied> applied = new ArrayList<>();
   private int restores;

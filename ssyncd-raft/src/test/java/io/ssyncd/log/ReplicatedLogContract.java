@@ -22,14 +22,19 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What every {@link ReplicatedLog} keeps. An adapter's test extends it and makes its logs. */
+/**
+ * Contract tests that every {@link ReplicatedLog} implementation must pass. A subclass creates the
+ * logs under test.
+ */
 public abstract class ReplicatedLogContract {
   @TempDir Path directory;
 
-  /** A log that was not started yet, with small files where the adapter has any. */
+  /**
+   * Creates an unstarted log. An implementation that stores segment files should use small ones.
+   */
   protected abstract ReplicatedLog create(LogConfig config);
 
-  /** Ends a log as the death of its process would. */
+  /** Stops the log abruptly, as if its process had crashed. */
   protected abstract void kill(ReplicatedLog log);
 
   LogCluster cluster(int members) throws Exception {
@@ -366,7 +371,7 @@ public abstract class ReplicatedLogContract {
       first.log().transfer(second.name()).get(10, TimeUnit.SECONDS);
       assertThat(first.log().status().leader()).isEqualTo(second.name());
       second.propose("one");
-      // Asked by a member that neither leads nor shall lead.
+      // A member that is neither the leader nor the target requests the leadership transfer.
       Node third =
           cluster.all().stream()
               .filter(node -> !node.equals(first) && !node.equals(second))
@@ -375,7 +380,7 @@ public abstract class ReplicatedLogContract {
       third.log().transfer(first.name()).get(10, TimeUnit.SECONDS);
       assertThat(third.log().status().leader()).isEqualTo(first.name());
       first.propose("two");
-      // A member that asks for itself.
+      // A follower requests a leadership transfer to itself.
       third.log().transfer(third.name()).get(10, TimeUnit.SECONDS);
       third.propose("three");
       assertThat(cluster.leader()).isSameAs(third);

@@ -25,13 +25,16 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Every member knows the readiness of every other, and leadership follows from it. */
+/**
+ * Tests that every member knows each member's readiness for a failover, and that handovers take
+ * readiness into account.
+ */
 class ClusterReadinessTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final String FARM = "http f1";
   private static final Readiness NO_RULES = Readiness.unavailable("the rules are missing");
 
-  /** At 0.2 ms a session, writing this many takes more than two seconds. */
+  /** At an estimated 0.2 ms per session, writing this many sessions takes more than two seconds. */
   private static final int MANY = 12_000;
 
   @TempDir Path directory;

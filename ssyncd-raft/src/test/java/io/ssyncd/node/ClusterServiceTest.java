@@ -27,7 +27,7 @@ class ClusterServiceTest {
   private final Map<String, Sum> sums = new ConcurrentHashMap<>();
   private TestCluster cluster;
 
-  /** Adds up numbers of one byte. */
+  /** A replicated test service whose state is the sum of its one-byte log entries. */
   private static final class Sum implements ClusterService {
     private final AtomicLong sum = new AtomicLong();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();

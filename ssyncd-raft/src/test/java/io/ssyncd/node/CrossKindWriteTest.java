@@ -18,7 +18,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A sink that writes records of another kind as its own: here kernel tables those of a farm. */
+/**
+ * Tests a sink that also writes records of another kind. Here the xt_recent sink writes the
+ * sessions of a Pound farm.
+ */
 class CrossKindWriteTest extends PromotionFixture {
   private static final Scope FARM = Scope.farm("f1");
 

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A host that cannot serve gives leadership and the address away while another one can. */
+/**
+ * Tests that a host that cannot serve clients gives up leadership and the VIP if another host can
+ * serve.
+ */
 @Tag("long")
 class DeadPoundTest {
   @TempDir Path directory;
@@ -69,7 +72,10 @@ class DeadPoundTest {
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
-  /** It would collect from a Pound that has no clients. */
+  /**
+   * Without a track file the VIP would not move, so a new leader would ingest from a Pound that has
+   * no clients.
+   */
   @Test
   void leaderWithDeadPoundKeepsLeadershipWithoutTrackFile() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
@@ -105,7 +111,10 @@ class DeadPoundTest {
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
 
-  /** A check of keepalived's own, or its end: with a strict gate no other host has the address. */
+  /**
+   * keepalived enters FAULT when one of its own checks fails or it stops. With the strict gate, no
+   * other host takes the VIP until leadership moves.
+   */
   @Test
   void leaderInKeepalivedFaultStateHandsOverOnce() throws Exception {
     startStrict("a", "b");
@@ -118,11 +127,12 @@ class DeadPoundTest {
 
     sendKeepalivedState("a", "FAULT", 203);
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    // Not -254: keepalived has to be able to report the end of its own FAULT.
+    // The track value must not be -254, which would keep keepalived in FAULT and hide its recovery.
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-50"));
     assertThat(cluster.hasWarning("a", WarningCode.VIP_REFUSED)).isTrue();
     await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
-    // Refused as well: neither is better, and leadership rests.
+    // keepalived on b does not take the VIP either. Neither member is better, so leadership stays
+    // with b.
     await().during(Duration.ofMillis(500)).until(() -> "b".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).containsExactly("b");
 
@@ -131,11 +141,15 @@ class DeadPoundTest {
     await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
   }
 
-  /** By the weight of a check, which leaves the address there if nobody is better. */
+  /**
+   * A failed weighted keepalived check lowers the VRRP priority to 1. The VIP then moves only if
+   * another host has a higher priority.
+   */
   @Test
   void leaderWithVrrpPriorityOneHandsOverOnlyToHealthierFollower() throws Exception {
     startStrict("a", "b");
-    sendKeepalivedState("b", "BACKUP_PRIORITY", 1); // in FAULT, by its own track file
+    // Member b's low priority above comes from its own track file, which holds keepalived in FAULT.
+    sendKeepalivedState("b", "BACKUP_PRIORITY", 1);
     sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
@@ -160,7 +174,8 @@ class DeadPoundTest {
       Path fifo = cluster.fifo(name).orElseThrow();
       NotifyFifoTest.createFifo(fifo);
       keepalived.put(name, NotifyFifoTest.keepalived(fifo));
-      sendKeepalivedState(name, "FAULT", 103); // by its own track file
+      // keepalived starts in FAULT because of ssyncd's own track file.
+      sendKeepalivedState(name, "FAULT", 103);
     }
     cluster.startAll();
   }

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Which records differ between two members, whoever is asked. */
+/** Tests that any member can list the records that differ between two members. */
 class DiffTest {
   @TempDir Path directory;
   TestCluster cluster;
@@ -33,7 +33,10 @@ class DiffTest {
     cluster.close();
   }
 
-  /** Changes of one batch each, so that members can miss one. */
+  /**
+   * Adds one session and waits until members a and b have applied it, so that each change gets its
+   * own batch.
+   */
   private void see(String key, long at, int held) {
     cluster.f1("a").putRecord(session(key, at));
     cluster.awaitCount("a", held);

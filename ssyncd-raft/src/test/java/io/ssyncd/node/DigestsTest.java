@@ -18,7 +18,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members at the same index hold the same; where they do not, that is said, with names. */
+/**
+ * Tests that members compare their state digests at the same log index, and that a mismatch warning
+ * names the members.
+ */
 class DigestsTest {
   @TempDir Path directory;
   TestCluster cluster;
@@ -74,7 +77,7 @@ class DigestsTest {
               DigestReport seen = cluster.node("b").status().compared();
               return seen.equal() && seen.digest().equals(cluster.node("b").status().digest());
             });
-    // Nothing changes any more, and nothing more is proposed.
+    // While the state is unchanged, the leader must propose no further digest comparisons.
     int entries = cluster.log.entries().size();
     await().pollDelay(Duration.ofMillis(300)).until(() -> true);
     assertThat(cluster.log.entries()).hasSize(entries);
@@ -88,7 +91,7 @@ class DigestsTest {
     cluster.f1("a").putRecord(session("m", 3));
     cluster.awaitCount("a", 3);
     for (String name : new String[] {"a", "b", "c"}) {
-      // Two members may have told of the mark before the third.
+      // Poll, because two members may report their digests before the third one does.
       await()
           .atMost(PATIENCE)
           .untilAsserted(

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A cluster that begins on balancers of which one serves already. */
+/** Tests the first start of a cluster in which one balancer is already serving clients. */
 class FirstLeaderTest {
   @TempDir Path directory;
   private TestCluster cluster;
@@ -31,7 +31,7 @@ class FirstLeaderTest {
     cluster.vip = List.of(vip);
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.deadline = Duration.ofMillis(300);
-    // An hour: it is not the hold-down that brings leadership to the address here.
+    // A one-hour hold-down ensures that its expiry is not what moves leadership to the VIP holder.
     cluster.holdDown = Duration.ofHours(1);
   }
 
@@ -51,7 +51,8 @@ class FirstLeaderTest {
   @Test
   void electedLeaderDefersToVipHolderInNewCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
-    cluster.log.refuseTransfers(true); // else b leads for a moment only
+    // Transfers are refused because b would otherwise hand over leadership at once.
+    cluster.log.refuseTransfers(true);
     cluster.startAll();
     assertThat(cluster.track("a")).as("before there is a majority").isEqualTo("50");
     cluster.log.elect("b");
@@ -60,7 +61,7 @@ class FirstLeaderTest {
     assertThat(cluster.track("b")).isIn("-254", "0");
   }
 
-  /** On a busy host the first look at a Pound takes seconds. */
+  /** On a busy host, the first poll of Pound can take several seconds. */
   @Test
   void vipHolderKeepsPriorityWhileFirstPoundPollIsPending() throws Exception {
     cluster.hosts.get("a").prepare(F1).connecting = true;
@@ -70,7 +71,7 @@ class FirstLeaderTest {
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
     await().atMost(PATIENCE).until(() -> trackReason("b").contains("must become leader first"));
-    // As long as it takes a member to find out, and to tell, that its Pound is away.
+    // Two seconds is long enough for a member to detect and publish that its Pound is unreachable.
     await()
         .during(Duration.ofSeconds(2))
         .atMost(PATIENCE)
@@ -106,7 +107,8 @@ class FirstLeaderTest {
     cluster.start("b");
     cluster.start("w");
     cluster.log.elect("b");
-    // Longer than the deadline: the address may come if nobody has it, and is not drawn.
+    // After the promotion deadline, track value 0 lets b take an unassigned VIP but not pull the
+    // VIP from another host.
     awaitTrack("b", "0");
     assertThat(trackReason("b")).contains("still empty, and a ", "may be serving");
 
@@ -116,7 +118,10 @@ class FirstLeaderTest {
     assertThat(cluster.track("b")).isNotEqualTo("100");
   }
 
-  /** It has led, and so written all that the cluster holds: nothing. */
+  /**
+   * A former leader of an empty cluster has written all replicated records, but there were none, so
+   * it must not claim the VIP.
+   */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void emptyMemberWithoutQuorumDoesNotClaimVip(boolean heardAll) throws Exception {
@@ -147,8 +152,8 @@ class FirstLeaderTest {
   }
 
   /**
-   * Where traffic goes is for the operator to know then, and he is told so; also if keepalived is
-   * heard, but has said nothing yet.
+   * Without a configured VIP, ssyncd cannot tell which host receives traffic, so the status shows a
+   * hint. The same applies while keepalived's notify FIFO has reported no state yet.
    */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
@@ -164,7 +169,7 @@ class FirstLeaderTest {
     await().atMost(PATIENCE).until(() -> trackReason("b").endsWith("finished its promotion"));
   }
 
-  /** Two hosts have the address while the network is cut. */
+  /** During the network partition, two hosts hold the VIP. */
   @Test
   @Tag("long")
   void vipHolderThatServedWithoutQuorumLeadsAfterPartitionHeals() throws Exception {
@@ -226,7 +231,10 @@ class FirstLeaderTest {
     assertStaysLeader("a");
   }
 
-  /** A member that claims leadership does so within two election timeouts. */
+  /**
+   * Asserts that the member stays leader for two seconds. A competing member would claim leadership
+   * within two election timeouts.
+   */
   private void assertStaysLeader(String name) {
     await()
         .during(Duration.ofSeconds(2))

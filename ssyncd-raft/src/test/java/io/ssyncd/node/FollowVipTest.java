@@ -18,7 +18,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Leadership follows the address, by keepalived's word and by the host's addresses. */
+/**
+ * Tests that leadership follows the VIP, as detected from keepalived notifications or the host's
+ * interface addresses.
+ */
 class FollowVipTest {
   @TempDir Path directory;
   private TestCluster cluster;
@@ -71,8 +74,8 @@ class FollowVipTest {
   }
 
   /**
-   * After a leader's death the address moves while the next one is elected: the first try comes to
-   * nothing, and the next one was made five seconds later.
+   * Regression test: when the VIP moved during an election, the VIP holder's first leadership
+   * request failed and was retried only five seconds later.
    */
   @Test
   void retriesFailedLeadershipRequestSoon() throws Exception {
@@ -82,7 +85,7 @@ class FollowVipTest {
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.log.refuseTransfers(true);
     sendKeepalivedState("b", "MASTER");
-    // Both the leader, which hands it on, and the one that asks.
+    // Both the current leader and the VIP holder request the leadership transfer.
     await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
     cluster.log.refuseTransfers(false);
     cluster.awaitState("b", NodeState.INGESTING);
@@ -110,7 +113,8 @@ class FollowVipTest {
     sendKeepalivedState("b", "MASTER");
     cluster.awaitState("b", NodeState.INGESTING);
     sendKeepalivedState("b", "BACKUP");
-    // It was followed once; from here on it is not, until it has stayed for the hold-down.
+    // Leadership has followed the VIP once. It follows again only after the VIP has stayed on one
+    // host for the hold-down time.
     for (int i = 0; i < 3; i++) {
       sendKeepalivedState("a", "BACKUP");
       await().atMost(PATIENCE).until(() -> vip("a").equals("elsewhere"));

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Sinks that are kept current while another node leads. */
+/**
+ * Tests standby sync, in which followers continuously write replicated records to their local proxy
+ * and kernel.
+ */
 class FollowerWritesTest {
   @TempDir Path directory;
   TestCluster cluster;
@@ -100,7 +103,8 @@ class FollowerWritesTest {
     recent("b").refusals = 1;
     recent("a").putRecord(entry("T", 1, 5));
     await().atMost(PATIENCE).until(() -> sink("b", Feed.RECENT).state().equals("PARTIAL"));
-    // Each write begins when the one before it has been noted.
+    // Two more writes ensure that the refusal is recorded, because a write starts only after the
+    // previous result is recorded.
     recent("a").putRecord(entry("T", 2, 6));
     awaitLocalRecordCount("b", Feed.RECENT, 1);
     recent("a").putRecord(entry("T", 3, 7));
@@ -122,7 +126,8 @@ class FollowerWritesTest {
     Instant before = sink("b", F1).lastWrite();
     cluster.f1("a").putRecord(session("l", 1));
     awaitLocalRecordCount("b", F1, 2);
-    // The time of the last write is what tells traffic in a follower's Pound from it.
+    // A follower uses the last write time to distinguish client traffic in its Pound from its own
+    // writes.
     await().atMost(PATIENCE).until(() -> sink("b", F1).lastWrite().isAfter(before));
     assertThat(sink("b", F1).state()).isEqualTo("VERIFIED");
   }
@@ -149,7 +154,10 @@ class FollowerWritesTest {
     assertThat(report.unchanged()).isEqualTo(50);
   }
 
-  /** It stayed empty until all tables were looked at, up to a minute later. */
+  /**
+   * Regression test: a recreated xt_recent table stayed empty until the next full scan, up to a
+   * minute later.
+   */
   @Test
   void refillsRecreatedRecentTableImmediately() throws Exception {
     lead();
@@ -243,7 +251,9 @@ class FollowerWritesTest {
     cluster.electAndAwaitIngest("b");
     cluster.f1("b").putRecord(session("l", 2));
     recent("b").putRecord(entry("T", 2, 6));
-    awaitLocalRecordCount("a", Feed.RECENT, 2); // a kernel's table is kept current at once
+    // Standby sync resumes at once for xt_recent tables, but stays paused for the former leader's
+    // Pound.
+    awaitLocalRecordCount("a", Feed.RECENT, 2);
     await().atMost(PATIENCE).until(() -> standbySyncStatus("a", F1).paused() != null);
     assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
     assertThat(cluster.f1("a").count("write")).isEqualTo(writes);
@@ -269,7 +279,8 @@ class FollowerWritesTest {
   @Test
   void electionInterruptsRunningStandbySync() throws Exception {
     cluster.startAll();
-    cluster.f1("b").gate = new CountDownLatch(1); // a dump that does not come
+    // The latch above blocks b's write, like a Pound that never returns its session dump.
+    cluster.f1("b").gate = new CountDownLatch(1);
     cluster.electAndAwaitIngest("a");
     cluster.f1("a").putRecord(session("k", 1));
     cluster.awaitCounts(1);

@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A disk that hangs: to open a FIFO that nobody reads, for writing, waits as such a disk does. */
+/** Simulates a hanging disk with FIFOs: opening a FIFO for writing blocks until it has a reader. */
 class HangingDiskTest {
   @TempDir Path directory;
 

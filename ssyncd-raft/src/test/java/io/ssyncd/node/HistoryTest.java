@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the log of any member tells of a record, and who led when. */
+/** Tests that every member can report a record's change history and the past leader changes. */
 class HistoryTest {
   @TempDir Path directory;
   TestCluster cluster;

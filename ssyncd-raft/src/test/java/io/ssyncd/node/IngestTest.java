@@ -120,7 +120,8 @@ class IngestTest {
             () -> session("k0", 2).equals(cluster.node("b").table().get(session("k0", 0).key())));
     cluster.awaitCounts(3);
     assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isTrue();
-    // When there is room again what was dropped is asked for.
+    // Once the record count falls below the limit, the leader requests a resync to recover the
+    // dropped records.
     pound.deleteRecord(session("k1", 0).key());
     pound.deleteRecord(session("k2", 0).key());
     await()

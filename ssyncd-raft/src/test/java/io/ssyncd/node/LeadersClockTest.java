@@ -24,11 +24,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Entries of kernel tables keep their ages on hosts whose clocks differ. */
+/**
+ * Tests that xt_recent entries keep their age when replicated between hosts whose clocks differ.
+ */
 class LeadersClockTest {
   private static final long AHEAD_MS = 30_000;
 
-  /** When the client was seen, by a clock that goes right. */
+  /** The time at which the test client was last seen, according to a correct clock. */
   private static final long SEEN_MS = 1_800_000_000_000L;
 
   private static final int ENTRIES = 1_200;
@@ -52,7 +54,10 @@ class LeadersClockTest {
     assertThat(cluster.hasWarning("b", WarningCode.CLOCK_OFFSET)).isTrue();
   }
 
-  /** Until they know who collects, others take its times as they are. */
+  /**
+   * Adds probe entries until the followers correct for the leader's clock offset. Until they know
+   * which member ingests, they use timestamps unchanged.
+   */
   private void awaitKnown(String leader, long aheadMs, long seenMs, List<String> others) {
     await()
         .atMost(PATIENCE)
@@ -118,7 +123,10 @@ class LeadersClockTest {
     assertThat(inTheTableOf("b", written)).as("as replicated").isEqualTo(SEEN_MS + AHEAD_MS);
   }
 
-  /** Not by each feed on its own: the second would take the difference off again. */
+  /**
+   * If each feed rebased the timestamps separately, the second feed would subtract the clock offset
+   * again.
+   */
   @Test
   void newLeaderRebasesTimestampsOfAllRecordKindsOnce() {
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "m"), Bytes.utf8("k"));
@@ -147,7 +155,8 @@ class LeadersClockTest {
     }
     assertThat(inTheKernelOf("b", entry(7, 0))).isEqualTo(SEEN_MS);
 
-    // The next one takes b's times for what they are, though a's clock still is ahead.
+    // Member c must use b's timestamps unchanged, although the clock of former leader a is still
+    // ahead.
     awaitKnown("b", 0, SEEN_MS + 5, List.of("c"));
     recent("b").putRecord(entry(5_000, SEEN_MS + 9));
     awaitInTheKernelOf("c", entry(5_000, 0));

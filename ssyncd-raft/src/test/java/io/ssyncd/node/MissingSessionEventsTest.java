@@ -22,7 +22,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node that cannot hear its Pound does not go on leading while another can. */
+/**
+ * Tests that a leader whose Pound sends no session events hands over to a member whose Pound does.
+ */
 class MissingSessionEventsTest {
   @TempDir Path directory;
   TestCluster cluster;
@@ -157,7 +159,10 @@ class MissingSessionEventsTest {
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
 
-  /** It gave leadership back, and nobody had served meanwhile. */
+  /**
+   * Regression test: the successor could not serve and handed leadership back, and no member served
+   * clients in between.
+   */
   @Test
   void refusesHandoverToMemberThatCannotServe() throws Exception {
     start("a", "b");
@@ -171,7 +176,7 @@ class MissingSessionEventsTest {
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
-  /** Many start the Pound of a standby only once that leads. */
+  /** Many installations start a standby's Pound only after the standby becomes the leader. */
   @Test
   void allowsManualHandoverToMemberWithoutPoundIfNoTrackFileIsUsed() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
@@ -184,7 +189,10 @@ class MissingSessionEventsTest {
     assertThat(cluster.log.leader()).isEqualTo("b");
   }
 
-  /** For a leader that is closed or taken out, or whose disk is full. */
+  /**
+   * The Raft layer uses this ranking when the leader shuts down, is removed, or runs out of disk
+   * space.
+   */
   @Test
   void ranksSuccessorsBySessionEventHealthThenLogProgress() throws Exception {
     start("a", "b", "c");
@@ -199,7 +207,7 @@ class MissingSessionEventsTest {
     await().atMost(PATIENCE).until(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
   }
 
-  /** The worse one first. */
+  /** Sorts the named members by leader a's successor preference, least preferred first. */
   private List<String> rankedWorstFirst(String... names) {
     return cluster.logs.get("a").members().stream()
         .filter(member -> List.of(names).contains(member.name()))
@@ -208,7 +216,9 @@ class MissingSessionEventsTest {
         .toList();
   }
 
-  /** Waits until the others can know what a member hears. */
+  /**
+   * Waits until the farm health in the member's published status message satisfies the predicate.
+   */
   private void awaitPublishedHealth(String member, Predicate<FarmHealth> what) {
     await()
         .atMost(PATIENCE)

@@ -10,7 +10,7 @@ import static org.awaitility.Awaitility.await;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What may change while a node runs. */
+/** Tests configuration changes that are applied to a running member. */
 class NodeReconfigurationTest extends PromotionFixture {
   private void exchange(String name, boolean again) {
     SyncNode node = cluster.node(name);

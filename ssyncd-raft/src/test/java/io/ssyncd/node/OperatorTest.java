@@ -31,7 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What operators ask for: writes, feeds, clears. */
+/** Tests operator commands: manual writes, starting and stopping feeds, and clearing records. */
 class OperatorTest {
   @TempDir Path directory;
   TestCluster cluster;
@@ -150,7 +150,10 @@ class OperatorTest {
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("0"));
   }
 
-  /** A farm that was written by hand must not keep the others from being written. */
+  /**
+   * A manual write of only some records must not suppress the automatic write of the remaining
+   * records.
+   */
   @Test
   void partialLastKnownStateWriteDoesNotRaiseVrrpPriority() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
@@ -161,7 +164,8 @@ class OperatorTest {
       WriteRequest http = new WriteRequest(Set.of(Kind.HTTP), part, false, true, false);
       assertThat(write("b", http).result()).isEqualTo(Result.OK);
     }
-    // Which it would not say any more if its sinks held what it knows.
+    // The track file reason mentions the deadline only while some replicated records are still
+    // unwritten.
     await()
         .atMost(PATIENCE)
         .until(
@@ -170,7 +174,9 @@ class OperatorTest {
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("50"));
   }
 
-  /** It has read no snapshot, and nobody tells it how much of its log counts. */
+  /**
+   * Without a snapshot or a leader, the member cannot know which of its log entries are committed.
+   */
   @Test
   void memberWithoutSnapshotRefusesLastKnownStateWrite() throws Exception {
     cluster.start("a");
@@ -253,7 +259,7 @@ class OperatorTest {
     assertThat(cluster.endpoint("b", F2).ingesting()).isFalse();
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
     cluster.awaitCounts(3);
-    // The next leader ingests it as well.
+    // The next leader also ingests the newly started farm.
     cluster.electAndAwaitIngest("c");
     assertThat(cluster.endpoint("c", F2).localRecords).hasSize(1);
     cluster.node("b").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
@@ -307,7 +313,7 @@ class OperatorTest {
     lead();
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
-    // By a, or by who is better prepared and has taken over.
+    // Farm f1 is ingested either by member a or by a healthier member that has taken over.
     await()
         .atMost(PATIENCE)
         .until(() -> cluster.hosts.keySet().stream().anyMatch(n -> cluster.f1(n).ingesting()));
@@ -383,7 +389,7 @@ class OperatorTest {
     cluster.awaitCounts(0);
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
-    // What goes well behind another feed mends nothing behind this one.
+    // A successful clear of the xt_recent tables must not remove the warning about the Pound farm.
     cluster.node("b").clear(Kind.RECENT, null).get(20, TimeUnit.SECONDS);
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 

@@ -10,9 +10,12 @@ import io.ssyncd.log.LogUnavailableException;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
 
-/** A node that an operator has taken out of service follows, whatever happens to the others. */
+/**
+ * Tests that a member in maintenance mode keeps replicating but never serves, whatever happens to
+ * the other members.
+ */
 class OutOfServiceTest extends PromotionFixture {
-  /** Waits until everybody knows. */
+  /** Puts the member into maintenance mode and waits until all members report it. */
   private void enterMaintenance(String name) throws Exception {
     cluster.node(name).takeOutOfService(true);
     await()

@@ -22,7 +22,7 @@ class OverflowTest {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.startAll();
       cluster.electAndAwaitIngest("a");
-      // A long garbage collection pause would make the leader hand over.
+      // Refuse transfers, because a long garbage collection pause would make the leader hand over.
       cluster.log.refuseTransfers(true);
       ScriptedEndpoint pound = cluster.f1("a");
       cluster.log.hold("a");

@@ -7,7 +7,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three members, none of which leads yet. */
+/**
+ * Base class for tests that need a cluster of three members (a, b and c), initially stopped and
+ * without a leader.
+ */
 abstract class PromotionFixture {
   @TempDir Path directory;
   TestCluster cluster;
@@ -22,7 +25,10 @@ abstract class PromotionFixture {
     cluster.close();
   }
 
-  /** Three sessions by way of a, which then leads no more. */
+  /**
+   * Starts all members, elects member a, and replicates the given number of sessions from its
+   * Pound.
+   */
   void startWithSessionsOnLeaderA(int count) throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

@@ -15,7 +15,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Sinks that fail, are slow or refuse, and what a promotion makes of it. */
+/**
+ * Tests a new leader's promotion when writes to the local proxy or kernel fail, are slow, or are
+ * partly refused.
+ */
 class PromotionSinksTest extends PromotionFixture {
   @Test
   void failingSinkIsRetriedAndDelaysPromotion() throws Exception {
@@ -208,7 +211,10 @@ class PromotionSinksTest extends PromotionFixture {
     await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
   }
 
-  /** On all hosts: leadership would go to one that has that Pound. */
+  /**
+   * Changes the reachability of farm f1 on all members, because leadership would otherwise move to
+   * a member with a working Pound.
+   */
   private void unreachable(boolean now) {
     for (String name : List.of("a", "b", "c")) {
       cluster.f1(name).unreachable = now;

@@ -174,7 +174,10 @@ class PromotionTest extends PromotionFixture {
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
   }
 
-  /** How soon, in ticks of the node, which are a fifth of an election timeout apart. */
+  /**
+   * Measures the reaction time in ticks of the member's periodic timer, which fires five times per
+   * election timeout.
+   */
   @Test
   void theFirstTickWithoutAMajorityStopsIngesting() throws Exception {
     startWithSessionsOnLeaderA(1);
@@ -194,7 +197,10 @@ class PromotionTest extends PromotionFixture {
     assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
   }
 
-  /** Others ask for the status as well, and do nothing about it. */
+  /**
+   * Returns whether the caller runs within the periodic tick. Other callers also read the log
+   * status, but do not react to a lost quorum.
+   */
   private static boolean isCalledFromTick() {
     return StackWalker.getInstance()
         .walk(
@@ -269,7 +275,8 @@ class PromotionTest extends PromotionFixture {
     ScriptedEndpoint pound = cluster.f1("a");
     for (int i = 0; i < 5; i++) {
       int before = (int) pound.count("start");
-      // Many say so at once: before the first of them is answered by a write.
+      // Block the write, so that all ten Pound restarts are reported before the first write
+      // completes.
       CountDownLatch gate = new CountDownLatch(1);
       pound.gate = gate;
       for (int j = 0; j < 10; j++) {

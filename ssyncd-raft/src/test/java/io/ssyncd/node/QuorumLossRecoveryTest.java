@@ -17,7 +17,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A balancer that serves while no majority is in reach. */
+/**
+ * Tests a balancer that serves clients without a quorum, and the recovery when the quorum returns.
+ */
 @Tag("long")
 class QuorumLossRecoveryTest {
   @TempDir Path directory;
@@ -29,7 +31,8 @@ class QuorumLossRecoveryTest {
     vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
-    // An hour: it is the majority's return that makes leadership follow here, not the hold-down.
+    // A one-hour hold-down ensures that leadership moves because the quorum returns, not because
+    // the hold-down expires.
     cluster.holdDown = Duration.ofHours(1);
   }
 
@@ -61,7 +64,8 @@ class QuorumLossRecoveryTest {
     cluster.log.heal("c");
     cluster.log.heal("b");
 
-    // The other one waits: it is verified, but not ready, until this one leads.
+    // The elected member b must not claim the VIP before the VIP holder a has taken back
+    // leadership.
     await()
         .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(2))
@@ -132,7 +136,7 @@ class QuorumLossRecoveryTest {
     cluster.log.cut("c");
     await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.f1("a").putRecord(session("alone", 2));
-    // What it proposes in that moment is lost.
+    // Drop the proposals that member a makes when the quorum returns.
     cluster.log.loseProposals("a", 100);
     cluster.log.heal("c");
     cluster.log.heal("b");
@@ -144,7 +148,10 @@ class QuorumLossRecoveryTest {
     await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
   }
 
-  /** A follower that the address came to, and that serves from what it knew. */
+  /**
+   * Takes away the quorum and moves the VIP to the named follower, which must then serve from its
+   * last known state.
+   */
   private void serveAlone(String name) {
     cluster.log.cut("a");
     cluster.log.cut(name.equals("b") ? "c" : "b");
@@ -215,7 +222,7 @@ class QuorumLossRecoveryTest {
     late.unreachable = true;
     serveAlone("b");
     awaitTrack("b", "50");
-    // The other one is tried again meanwhile.
+    // Wait for several retries of the unreachable farm f2, to show that f1 is not retried with it.
     await().atMost(PATIENCE).until(() -> late.count("write") >= 4);
     assertThat(cluster.f1("b").count("write")).isEqualTo(1);
     assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();

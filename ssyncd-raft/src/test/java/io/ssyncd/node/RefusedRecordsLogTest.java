@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** What the log reports when a write refuses records. */
+/** Tests the log messages that appear when the local proxy refuses records during a write. */
 @Isolated
 class RefusedRecordsLogTest extends PromotionFixture {
   private void writeOnB(int refusals, Reason reason) throws Exception {

@@ -29,17 +29,17 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A process that holds sessions, with a source and a sink that do what those of a Pound do, and
- * what a test tells them.
+ * A fake proxy that holds sessions in memory. Its source and sink behave like Pound's, and tests
+ * can inject failures and delays.
  */
 public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionSink {
   final Feed feed;
   public final Map<SessionKey, SessionRecord> localRecords = new ConcurrentHashMap<>();
 
-  /** start, stop, resync, write, wrote, fenced, interrupted, closing, close: in their order. */
+  /** The calls and their outcomes in order, such as "start", "write", "wrote" and "fenced". */
   public final List<String> events = new CopyOnWriteArrayList<>();
 
-  /** What was to be written, in order. */
+  /** The write requests that the sink received, in order. */
   final List<WriteOrder> orders = new CopyOnWriteArrayList<>();
 
   final AtomicInteger failures = new AtomicInteger();
@@ -59,33 +59,33 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   volatile Reason refusal = Reason.UNKNOWN_SERVICE;
   volatile boolean unreachable;
 
-  /** Its link was not tried yet. */
+  /** Whether to simulate a source that has not yet tried to connect. */
   volatile boolean connecting;
 
   volatile boolean sendsNoEvents;
   volatile boolean unwritten;
   volatile @Nullable Warning unprepared;
 
-  /** Its own verdict; null for an endpoint that predates the readiness model. */
+  /** The readiness to report, or null to simulate an endpoint that does not report readiness. */
   volatile @Nullable Readiness readiness;
 
   volatile Map<String, Boolean> optionalParts = Map.of();
 
-  /** Blocks the node's thread until it completes. */
+  /** If set, the readiness check blocks the node's thread until this future completes. */
   volatile @Nullable CompletableFuture<Void> nodeThreadGate;
 
-  /** What of another kind its sink writes, too. */
+  /** The scopes of another record kind that this sink also writes. */
   volatile Set<Scope> takesIn = Set.of();
 
   volatile Predicate<Scope> elsewhere = scope -> false;
 
-  /** It holds out in its gates, whoever interrupts it. */
+  /** Whether a write that is blocked on a latch keeps waiting when its thread is interrupted. */
   volatile boolean ignoresInterrupts;
 
-  /** What others took from the process, and nobody was told yet. */
+  /** The scopes that another program has emptied and that the sink has not yet reported. */
   final AtomicReference<Set<Scope>> emptied = new AtomicReference<>(Set.of());
 
-  /** What its sink throws when it is asked that. */
+  /** If set, the sink throws this exception when it is polled for emptied scopes. */
   public volatile @Nullable RuntimeException bug;
 
   public volatile Optional<String> digest = Optional.empty();
@@ -94,9 +94,12 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     this.feed = feed;
   }
 
-  // ---- the script ----
+  // ---- Methods for tests ----
 
-  /** The process got a session, or a newer state of one. */
+  /**
+   * Simulates the proxy creating or refreshing a session. Returns false if the ingest queue rejects
+   * the change.
+   */
   public boolean putRecord(SessionRecord session) {
     localRecords.put(session.key(), session);
     seen.incrementAndGet();
@@ -117,7 +120,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     }
   }
 
-  /** Another process, which knows nothing. */
+  /** Simulates a proxy restart, which loses all sessions. */
   public void restart() {
     localRecords.clear();
     unwritten = true;
@@ -135,7 +138,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     return intake != null;
   }
 
-  // ---- endpoint ----
+  // ---- Endpoint methods ----
 
   @Override
   public SessionSource source() {
@@ -212,7 +215,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     events.add("close");
   }
 
-  // ---- source ----
+  // ---- SessionSource methods ----
 
   @Override
   public void start(Intake to) {
@@ -289,7 +292,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
         unreachable ? List.of(new Warning("unreachable", "nobody listens")) : List.of());
   }
 
-  // ---- sink ----
+  // ---- SessionSink methods ----
 
   @Override
   public List<ScopeReport> write(WriteOrder order)
@@ -390,7 +393,10 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     return List.of();
   }
 
-  /** Endpoints of one host, by feed; a feed that was closed and opened again has several. */
+  /**
+   * Creates and remembers the fake endpoints of one host. A feed has several endpoints if it was
+   * closed and reopened.
+   */
   public static final class Host {
     final Map<Feed, List<ScriptedEndpoint>> opened = new HashMap<>();
     final Map<Feed, ScriptedEndpoint> prepared = new HashMap<>();
@@ -410,7 +416,10 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
       };
     }
 
-    /** What will be opened for that feed: to script it before. */
+    /**
+     * Returns the endpoint that the feed will get when it is next opened, so that a test can
+     * configure the endpoint first.
+     */
     public synchronized ScriptedEndpoint prepare(Feed feed) {
       return prepared.computeIfAbsent(feed, ScriptedEndpoint::new);
     }
@@ -435,7 +444,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     }
   }
 
-  /** A session of farm f1's first service. */
+  /** Creates a session on the first listener, service and backend of the given farm. */
   static HttpSession session(String farm, String key, long lastAccessMs) {
     return new HttpSession(
         new HttpKey(farm, 0, 0, io.ssyncd.session.Bytes.utf8(key)),

@@ -29,7 +29,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Sessions that are made on a member that does not ingest reach the cluster. */
+/**
+ * Tests that sessions created on a member other than the ingesting leader are replicated to the
+ * cluster.
+ */
 class SessionMergeTest {
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();
 
@@ -64,7 +67,7 @@ class SessionMergeTest {
     cluster.electAndAwaitIngest("a");
   }
 
-  /** Member a leads without the VIP, which b holds. */
+  /** Starts the cluster with member "a" as the leader and member "b" as the VIP holder. */
   private void startWithVipOnB() throws Exception {
     cluster.vip = List.of(VIP);
     cluster.addresses.get("b").add(VIP);
@@ -150,7 +153,7 @@ class SessionMergeTest {
     cluster.awaitCounts(2);
   }
 
-  /** NAT rules keep serving the clients whose ARP entry still names the former holder. */
+  /** NAT rules keep serving clients whose ARP cache still points to the former VIP holder. */
   @Test
   void aKernelRecordThatIsCreatedAfterTheVipLeftIsForwarded() throws Exception {
     startWithVipOnB();

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Saving and restoring on a running cluster. */
+/** Tests saving and restoring snapshots on a running cluster. */
 class SnapshotsTest {
   @TempDir Path directory;
   TestCluster cluster;
@@ -81,7 +81,7 @@ class SnapshotsTest {
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.f1("a").localRecords).hasSize(2);
     awaitEqual();
-    // It collects on, in the new epoch.
+    // The leader keeps replicating new sessions after the restore.
     cluster.f1("a").putRecord(session("m", 3));
     cluster.awaitCounts(3);
   }
@@ -144,7 +144,7 @@ class SnapshotsTest {
   @Test
   void snapshotOfAnotherClusterIsRejectedUnlessForced() throws Exception {
     byte[] file = save("a");
-    // "loopback" stands behind the magic number, the version and its length.
+    // The cluster name "loopback" follows the magic number, the version and the name's length.
     byte[] other = file.clone();
     other[11] = 'L';
     java.util.zip.CRC32C crc = new java.util.zip.CRC32C();

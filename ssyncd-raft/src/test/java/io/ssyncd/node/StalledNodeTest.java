@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
-/** What a watchdog goes by. */
+/** Tests the stall time that a node reports to the watchdog. */
 class StalledNodeTest extends PromotionFixture {
   private static final Duration LONG = Duration.ofMillis(300);
 

@@ -12,12 +12,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 public class StrangersTest {
-  /** On every Linux: the user {@code nobody}, and the group that is its own. */
+  /** The Linux user ID and group ID of {@code nobody}. */
   private static final int NOBODY = 65534;
 
   @TempDir Path dir;
 
-  /** Gives a file, or a link itself, to a stranger: {@code uid} or {@code gid}. */
+  /**
+   * Changes the owner ({@code uid}) or group ({@code gid}) of a file to {@code nobody}, without
+   * following symlinks. Skips the test unless it runs as root.
+   */
   public static void chownToNobody(Path file, String what) throws IOException {
     assumeTrue(
         Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid")),
@@ -54,7 +57,10 @@ public class StrangersTest {
     assertThat(permissionProblems(above.resolve("missing"))).hasSize(1);
   }
 
-  /** In a sticky directory what is there stays, and what is not there yet can be anybody's. */
+  /**
+   * In a directory with the sticky bit, other users cannot replace an existing file, but can create
+   * a missing one.
+   */
   @Test
   void stickyDirectoryProtectsOnlyExistingFiles() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));

@@ -26,7 +26,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 
-/** Nodes on a {@link LoopbackCluster}, with scripted endpoints and addresses. */
+/** A cluster of nodes on a {@link LoopbackCluster}, with fake proxies and fake IP addresses. */
 public final class TestCluster implements AutoCloseable {
   public static final Duration PATIENCE = Duration.ofSeconds(30);
   public static final Feed F1 = Feed.farm("f1");
@@ -37,17 +37,20 @@ public final class TestCluster implements AutoCloseable {
   public final Map<String, LoopbackLog> logs = new HashMap<>();
   public final Map<String, ScriptedEndpoint.Host> hosts = new HashMap<>();
 
-  /** Addresses by holder. */
+  /** The IP addresses assigned to each host, by member name. */
   public final Map<String, Set<InetAddress>> addresses = new HashMap<>();
 
   private final Path directory;
   public List<Feed> feeds = List.of(F1);
   public List<Kind> order = List.of(Kind.HTTP, Kind.RECENT);
 
-  /** What each node has beside its table. */
+  /** Creates the additional replicated services of a node, given the member name. */
   public Function<String, List<ClusterService>> services = name -> List.of();
 
-  /** The endpoints of each node; scripted ones unless a test supplies real ones. */
+  /**
+   * Creates the endpoint factories of a node, given the member name. The endpoints are fakes unless
+   * a test supplies real ones.
+   */
   public Function<String, List<EndpointFactory>> endpoints =
       name -> Arrays.stream(Kind.values()).map(hosts.get(name)::factory).toList();
 
@@ -72,7 +75,7 @@ public final class TestCluster implements AutoCloseable {
     }
   }
 
-  /** Pauses that tests can wait for. */
+  /** Returns timing settings that are short enough for tests. */
   public static NodeTuning tuning() {
     return tuning(Duration.ofMillis(100));
   }
@@ -81,7 +84,7 @@ public final class TestCluster implements AutoCloseable {
     return tuning(transferPause, Duration.ofMillis(60));
   }
 
-  /** That long passes before a silent Pound counts. */
+  /** Returns test timing settings with the given maximum age of a member status message. */
   static NodeTuning tuningWithStatusMaxAge(Duration noticeAge) {
     return tuning(Duration.ofMillis(100), noticeAge);
   }
@@ -90,7 +93,7 @@ public final class TestCluster implements AutoCloseable {
     return tuning(transferPause, noticeAge, Duration.ofSeconds(10));
   }
 
-  /** What an operator wants is soon given up. */
+  /** Returns test timing settings in which operator commands time out after 100 ms. */
   static NodeTuning tuningWithShortCommandTimeout() {
     return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofMillis(100));
   }
@@ -114,7 +117,7 @@ public final class TestCluster implements AutoCloseable {
         Duration.ofMillis(50));
   }
 
-  /** One that lets everything pass that all releases read. */
+  /** Returns an upgrade gate that admits the entry formats that all releases can read. */
   public static UpgradeGate gate(ReplicatedLog log, SessionTable table) {
     ClusterMemberView members =
         new ClusterMemberView(log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
@@ -140,12 +143,15 @@ public final class TestCluster implements AutoCloseable {
         List.of());
   }
 
-  /** As the configuration file has it by default, unless a test says so. */
+  /**
+   * Returns whether leadership follows the VIP. Uses the configuration file's default unless the
+   * test enables the option.
+   */
   private boolean follows() {
     return follow || !vip.isEmpty() && !usesTrackFile;
   }
 
-  /** Where keepalived speaks to a node, if it does. */
+  /** Returns the path of a node's keepalived notify FIFO, or empty if the test uses none. */
   Optional<Path> fifo(String name) {
     return usesNotifyFifo ? Optional.of(directory.resolve(name + ".fifo")) : Optional.empty();
   }
@@ -195,7 +201,9 @@ public final class TestCluster implements AutoCloseable {
     return nodes.get(name);
   }
 
-  /** The newest local end of a feed on a host, once it is open. */
+  /**
+   * Waits until the member has opened an endpoint for the feed, and returns the most recent one.
+   */
   ScriptedEndpoint endpoint(String name, Feed feed) {
     if (hosts.get(name).latest(feed) == null) {
       await().atMost(PATIENCE).until(() -> hosts.get(name).latest(feed) != null);
@@ -214,7 +222,7 @@ public final class TestCluster implements AutoCloseable {
         .until(() -> node(name).status().state() == state);
   }
 
-  /** Elects a member and waits until it ingests. */
+  /** Elects a member and waits until it replicates local changes. */
   public void electAndAwaitIngest(String name) {
     log.elect(name);
     awaitState(name, NodeState.INGESTING);

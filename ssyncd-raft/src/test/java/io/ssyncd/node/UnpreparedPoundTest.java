@@ -17,7 +17,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A Pound that would get nothing of what is replicated is known before it has to serve. */
+/**
+ * Tests that a Pound that would reject all replicated sessions is detected before a failover to it.
+ */
 class UnpreparedPoundTest {
   private static final Warning WHY =
       new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");
@@ -35,7 +37,10 @@ class UnpreparedPoundTest {
     cluster.startAll();
   }
 
-  /** Waits until the others can know it. */
+  /**
+   * Marks the member's Pound as unable to accept sessions, and waits until member "a" has received
+   * that status.
+   */
   private void makeUnprepared(String member) {
     cluster.f1(member).unprepared = WHY;
     await().atMost(PATIENCE).until(() -> problem(member) == Problem.UNPREPARED);
@@ -45,12 +50,12 @@ class UnpreparedPoundTest {
     return cluster.logs.get("a").members().stream()
         .filter(known -> known.name().equals(member))
         .map(known -> MemberStatusCodec.decode(known.notice()).health().problems().get("f1"))
-        .filter(Objects::nonNull) // the others may not have heard of it yet
+        .filter(Objects::nonNull) // the member's status message may not have arrived yet
         .findFirst()
         .orElse(null);
   }
 
-  /** The worse one first. */
+  /** Sorts the given members from the worst to the best candidate for a leadership transfer. */
   private List<String> sortedWorstSuccessorFirst(String... names) {
     return cluster.logs.get("a").members().stream()
         .filter(member -> List.of(names).contains(member.name()))
@@ -76,7 +81,10 @@ class UnpreparedPoundTest {
     await().atMost(PATIENCE).until(() -> cluster.node("a").status().warnings().isEmpty());
   }
 
-  /** The address comes to who can write the sessions, without a stay where they are refused. */
+  /**
+   * The VIP must move directly to a member that can restore the sessions, and never to one that
+   * rejects them.
+   */
   @Test
   void unpreparedNewLeaderTransfersLeadershipBeforeTakingTheVip() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
@@ -107,7 +115,7 @@ class UnpreparedPoundTest {
     return cluster.node(member).status().address().trackWhy();
   }
 
-  /** It is dead, mostly, though it seems to be in reach for a moment. */
+  /** The previous leader has usually crashed, even if it still appears reachable for a moment. */
   @Test
   void leadershipIsNotTransferredToThePreviousLeader() throws Exception {
     start("a", "b", "c");

@@ -16,7 +16,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Records that the cluster holds and the next leader does not write: nobody calls that well. */
+/**
+ * Tests the warnings about replicated records that a new leader would not write to its proxy or
+ * kernel.
+ */
 class UnwrittenRecordsTest extends PromotionFixture {
   private void leadWithSession() throws Exception {
     cluster.startAll();

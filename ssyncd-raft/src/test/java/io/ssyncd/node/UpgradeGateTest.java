@@ -24,14 +24,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What not every release reads is written when every member reads it, and not before. */
+/** Tests that a new entry format is written to the log only after every member can read it. */
 @Tag("long")
 class UpgradeGateTest {
   private static final HttpSession LABELLED =
       new HttpSession(
           new HttpKey("f1", 0x8000_0050L, 7, Bytes.utf8("k")), 9, Bytes.utf8("10.0.0.1"), 1);
 
-  /** Such as a release tells that knows none of the forms of records. */
+  /**
+   * An encoded member status message from a release that supports none of the newer record formats.
+   */
   private static final byte[] OF_AN_OLDER_RELEASE = {1, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 1};
 
   @TempDir Path directory;
@@ -56,7 +58,7 @@ class UpgradeGateTest {
     await().atMost(PATIENCE).until(() -> readsLabels(leader));
   }
 
-  /** Waits until that member's newest notice can have come. */
+  /** Waits until member "a" has received a status message from the given member. */
   private void awaitStatusMessage(String member) {
     await()
         .atMost(PATIENCE)
@@ -132,7 +134,9 @@ class UpgradeGateTest {
         .containsExactly("c");
   }
 
-  /** As that member's own, but begun now. */
+  /**
+   * Creates a new upgrade gate over the member's state, so that the gate's grace period starts now.
+   */
   private UpgradeGate gate(String member) {
     ClusterMemberView members =
         new ClusterMemberView(
@@ -140,7 +144,7 @@ class UpgradeGateTest {
     return new UpgradeGate(members, (SessionTable) cluster.node(member).table(), List.of());
   }
 
-  /** Its feed waits, and holds nobody else. */
+  /** Only records of the new kind are delayed. Pound sessions are still replicated. */
   @Test
   void recordsOfANewKindWaitUntilAllMembersAreUpgraded() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The track values around a change of leader. The test moves the VIP in keepalived's place. */
+/**
+ * Tests the values in keepalived's track file during a change of leader. The test moves the VIP as
+ * keepalived would.
+ */
 class VipHandoverTest {
   @TempDir Path directory;
   private TestCluster cluster;
@@ -76,7 +79,8 @@ class VipHandoverTest {
     awaitTrack("a", "50");
     assertThat(stopped).isNotDone();
 
-    // A moment without a leader, as in every real transfer, must not end the wait.
+    // Every real leadership transfer has a moment without a leader. The stopping member must keep
+    // waiting through it.
     cluster.log.depose();
     await().during(Duration.ofMillis(300)).until(() -> !stopped.isDone());
     cluster.log.elect(successor);

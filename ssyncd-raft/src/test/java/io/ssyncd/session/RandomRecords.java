@@ -8,8 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records and mutations drawn at random, edges more often than chance would have them. The seed is
- * logged and in {@link #toString}; {@code -Dssyncd.seed=N} draws the same again.
+ * Generates random records and mutations, with a bias towards boundary values. The seed is logged
+ * and returned by {@link #toString}; {@code -Dssyncd.seed=N} repeats a run.
  */
 public final class RandomRecords {
   private static final Logger log = LoggerFactory.getLogger(RandomRecords.class);
@@ -37,22 +37,25 @@ public final class RandomRecords {
     scopes.add(new Scope(Kind.CUSTOM, "ip/filter/" + "m".repeat(245)));
   }
 
-  /** Hardly any key twice. */
+  /** Returns a generator whose keys rarely repeat. */
   public static RandomRecords spread() {
     return new RandomRecords(seedOfThisRun(), Integer.MAX_VALUE);
   }
 
-  /** About so many keys in each scope, again and again. */
+  /** Returns a generator that reuses the given number of keys in each scope. */
   public static RandomRecords dense(int keys) {
     return new RandomRecords(seedOfThisRun(), keys);
   }
 
-  /** As {@link #dense(int)}, of a seed that the caller keeps. */
+  /** Like {@link #dense(int)}, but with an explicit seed. */
   public static RandomRecords dense(int keys, long seed) {
     return new RandomRecords(seed, keys);
   }
 
-  /** The seed that was asked for, or a new one. */
+  /**
+   * Logs and returns the seed from the system property {@code ssyncd.seed}, or a new seed if the
+   * property is not set.
+   */
   public static long seedOfThisRun() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     log.info("-Dssyncd.seed={}", seed);
@@ -132,7 +135,10 @@ public final class RandomRecords {
     return new RecentEntry((RecentKey) key, below(256), stamps);
   }
 
-  /** Mostly puts, some deletes, now and then a scope cleared. */
+  /**
+   * Returns a random mutation: usually a put, sometimes a delete, and rarely the clearing of a
+   * scope.
+   */
   public Mutation mutation() {
     Scope scope = scope();
     int what = below(200);

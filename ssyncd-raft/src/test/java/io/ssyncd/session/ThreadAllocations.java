@@ -3,7 +3,10 @@ package io.ssyncd.session;
 import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
 
-/** How many bytes this thread has allocated so far: to see that hostile lengths cost nothing. */
+/**
+ * Measures the bytes allocated by the current thread, so that tests can check that a corrupt length
+ * field causes no large allocation.
+ */
 public final class ThreadAllocations {
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 

@@ -13,7 +13,10 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Of sessions of farms only what an operator dropped is remembered. */
+/**
+ * Tests that the deletion of a Pound session is remembered only if an operator purged or cleared
+ * the session.
+ */
 class DeletionHistoryTest {
   private final DeletionHistory dropped = new DeletionHistory();
 

@@ -28,7 +28,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
-/** Records and state machines that not every release reads. */
+/** Tests record kinds and additional state machines that older releases cannot read. */
 class OtherKindsTest {
   private static final int COUNTER = 200;
   private static final Scope MAP = new Scope(Kind.CUSTOM, "ip/filter/persist");
@@ -37,7 +37,7 @@ class OtherKindsTest {
   private final Counter counter = new Counter();
   private final SessionTable table = new SessionTable(Map.of(COUNTER, counter));
 
-  /** Counts the bytes that it is told. */
+  /** A state machine that sums the lengths of the entries that it applies. */
   private static final class Counter implements StateMachine {
     private long count;
 
@@ -131,7 +131,10 @@ class OtherKindsTest {
         .hasMessageContaining("state machine 200");
   }
 
-  /** The first release skips such an entry, so all have to. */
+  /**
+   * The first release skips an entry whose header omits its record kind, so all releases must skip
+   * it to stay consistent.
+   */
   @Test
   void entryWithAKindMissingFromItsHeaderIsMalformed() {
     byte[] clear =

@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
-/** A restore replaces the table all at once or not at all, and ends the epoch. */
+/**
+ * Tests that a restore replaces the replicated state atomically and invalidates the leader's
+ * batches in flight.
+ */
 class RestoreTest {
   private static final long SAVED = 1_000;
   private static final UUID REQUEST = new UUID(7, 7);

@@ -16,7 +16,10 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The file of {@code ssyncdctl snapshot save}: whole, or refused with the place of the damage. */
+/**
+ * Tests that a file from {@code ssyncdctl snapshot save} is either read completely or rejected with
+ * the offset of the corruption.
+ */
 class SavedTableTest {
   private final RandomRecords drawn = RandomRecords.spread();
   private final SessionTableFixture rig = SessionTableFixture.opened();

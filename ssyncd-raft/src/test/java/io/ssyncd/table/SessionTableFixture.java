@@ -11,12 +11,15 @@ import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.UUID;
 
-/** Feeds a table with entries, as a log would, and takes it through snapshots. */
+/**
+ * Applies entries to a {@link SessionTable} as the Raft log would, and writes and restores its
+ * snapshots.
+ */
 final class SessionTableFixture {
   SessionTable table = new SessionTable();
   private long sequence;
 
-  /** A table that lb1 has opened. */
+  /** Returns a fixture in which member lb1 has opened an epoch and may therefore commit records. */
   static SessionTableFixture opened() {
     SessionTableFixture rig = new SessionTableFixture();
     rig.apply(new Entry.Open("lb1", new UUID(0, 1)));

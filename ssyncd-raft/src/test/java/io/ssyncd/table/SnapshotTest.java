@@ -40,7 +40,7 @@ class SnapshotTest {
     rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.farm("f1"))));
     rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StopFeed(Feed.RECENT)));
     for (int i = 0; i < records; i++) {
-      // The longest records are left out: each byte of the snapshot is damaged below.
+      // Skip long records, because the tests corrupt every byte of the snapshot in turn.
       Scope scope = i % 3 == 0 ? Scope.table("T" + i % 2) : Scope.farm("f" + i % 2);
       SessionRecord record = drawn.record(scope);
       while (RecordCodec.size(record) > 1000) {
@@ -197,7 +197,9 @@ class SnapshotTest {
         if (Arrays.equals(damaged, snapshot)) {
           continue;
         }
-        assertRejected(damaged); // The first time pays for classes and messages.
+        // Measure the second attempt, because the first also allocates memory for class loading and
+        // messages.
+        assertRejected(damaged);
         long before = ThreadAllocations.bytes();
         assertRejected(damaged);
         assertThat(ThreadAllocations.bytes() - before).isLessThan(2 << 20);
@@ -227,7 +229,10 @@ class SnapshotTest {
         .hasMessageContaining("No space");
   }
 
-  /** Tries to restore into a table that holds something, which has to stay. */
+  /**
+   * Asserts that restoring the snapshot fails and leaves the existing state unchanged. Returns the
+   * exception.
+   */
   private Throwable assertRejected(byte[] snapshot) {
     String before = held.table.digest();
     Throwable thrown =

@@ -124,7 +124,7 @@ class TableDigestTest {
     }
     assertThat(hashes).hasSize(records);
     for (int i = 0; i < 256; i++) {
-      // 256 expected; 6 deviations of sqrt(256).
+      // Each bucket expects 256 hashes. Allow six standard deviations of 16.
       assertThat(low[i]).isBetween(160, 352);
       assertThat(high[i]).isBetween(160, 352);
     }
@@ -183,7 +183,10 @@ class TableDigestTest {
     assertThat(rig.table.digest()).isEqualTo(before);
   }
 
-  /** Members of different releases compare digests: they change only with the entries' version. */
+  /**
+   * Members of different releases compare digests, so the digests may change only with the log
+   * entry format version.
+   */
   @Test
   void digestMatchesTheReleasedValues() {
     SessionTableFixture rig = SessionTableFixture.opened();

@@ -25,7 +25,10 @@ class TableMemoryTest {
   private static final Logger log = LoggerFactory.getLogger(TableMemoryTest.class);
   private static final int BATCH = 500;
 
-  /** 100,000 sessions have 40 MB of a daemon's 400: 400 bytes each. */
+  /**
+   * The heap limit per record. The daemon's budget is 400 bytes per session: 40 MB of its 400 MB
+   * for 100,000 sessions.
+   */
   private static final int MOST_BYTES = 250;
 
   @ParameterizedTest

@@ -22,7 +22,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class TableModelTest {
-  /** Into one entry, be they the largest that there are. */
+  /** The number of mutations that always fit into one log entry, even at their maximum size. */
   private static final int ALWAYS_FIT = 3;
 
   private final RandomRecords drawn = RandomRecords.dense(60);

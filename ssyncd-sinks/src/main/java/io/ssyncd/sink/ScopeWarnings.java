@@ -13,9 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the warnings that writes raise for each table or map. A warning stays until a later write
- * of the same table no longer raises it, or until its cause is gone. It is logged when it is new or
- * its text changes. Only one thread may write, but any thread may call {@link #all}.
+ * Tracks the warnings that arise while replicated records are written to xt_recent tables or
+ * nftables maps. A warning stays until a later write of the same table or map no longer raises it,
+ * or until its cause is gone. A warning is logged when it is new or its text changes. Only one
+ * thread may write, but any thread may call {@link #all}.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -23,8 +23,9 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 
 /**
- * Three nodes in this process, with real endpoints of one feed. Only the test moves leadership and
- * the VIP. Member a starts with both.
+ * An in-process cluster of three members with real endpoints, for testing how the leader merges
+ * records forwarded by followers. Leadership and the VIP move only when the test moves them. Member
+ * "a" starts with both.
  */
 public final class MergingCluster implements AutoCloseable {
   public static final List<String> MEMBERS = List.of("a", "b", "c");
@@ -34,8 +35,11 @@ public final class MergingCluster implements AutoCloseable {
   private final Feed feed;
 
   /**
-   * @param standbySync whether followers write their sinks
-   * @param open makes the endpoint of a member
+   * Starts the three members and elects member "a".
+   *
+   * @param standbySync whether followers continuously write replicated records to their proxy or
+   *     kernel
+   * @param open creates the endpoint for a member name
    */
   public MergingCluster(
       Path directory, Feed feed, boolean standbySync, Function<String, Endpoint> open)
@@ -78,7 +82,10 @@ public final class MergingCluster implements AutoCloseable {
     await(what).atMost(TestCluster.PATIENCE).pollInterval(Duration.ofMillis(5)).until(condition);
   }
 
-  /** Puts the VIP on these members and takes it from the others. */
+  /**
+   * Assigns the VIP to the given members, removes it from all others, and waits until each member
+   * has noticed.
+   */
   public void assignVipTo(String... holders) {
     for (String name : MEMBERS) {
       boolean holds = List.of(holders).contains(name);
@@ -91,13 +98,19 @@ public final class MergingCluster implements AutoCloseable {
     }
   }
 
-  /** Elects a member that lacks the VIP, and waits until it has written its sink. */
+  /**
+   * Elects a member that does not hold the VIP, and waits until that member has written the
+   * replicated records to its proxy or kernel.
+   */
   public void electWithoutVip(String name) {
     nodes.log.elect(name);
     nodes.awaitState(name, NodeState.VERIFIED);
   }
 
-  /** The records in a member's replica. */
+  /**
+   * Returns the records of the tested farms, tables or maps in the member's copy of the replicated
+   * state.
+   */
   public List<SessionRecord> records(String member) {
     TableView table = nodes.node(member).table();
     return table.counts().keySet().stream()
@@ -106,7 +119,7 @@ public final class MergingCluster implements AutoCloseable {
         .toList();
   }
 
-  /** How many records leaders have acknowledged to a member. */
+  /** Returns how many records the member has forwarded to a leader and had acknowledged. */
   public long forwardedRecordCount(String member) {
     return (long)
         nodes.node(member).status().feeds().stream()

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads the configuration section of one record kind. For an invalid value, a getter records an
- * error with file, line and key, and returns the default. A key that is never read is also an
- * error. Any error prevents the daemon from starting.
+ * Reads the configuration section of one record kind, such as {@code http} or {@code nft}. For an
+ * invalid value, a getter records an error with file, line and key, and returns the default. A key
+ * that is never read is also an error. Any error prevents the daemon from starting.
  */
 public interface KindSettings {
   /** Returns whether the configuration file contains this section. */

@@ -11,10 +11,10 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Collects the keys of committed sessions, meaning those that any member applied while it was being
- * watched. Unless sessions expire, none of these keys may be lost later.
+ * Collects the keys of committed sticky sessions by watching the changes that each member applies.
+ * Tests use the keys to verify that no committed session is lost, unless it expires.
  *
- * <p>Call its methods from one thread. The watch streams add keys on their own threads.
+ * <p>Call the methods from one thread. Background threads add the keys.
  */
 public final class AcknowledgedSessions implements AutoCloseable {
   private final Map<String, Long> firstSeen = new ConcurrentHashMap<>();

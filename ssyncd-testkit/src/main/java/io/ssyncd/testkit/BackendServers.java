@@ -14,7 +14,7 @@ import java.util.concurrent.Executors;
 
 /**
  * Runs a small HTTP server for each backend of a farm, for tests with a real Pound. Each server
- * responds with its {@linkplain FarmChange#name address and port}.
+ * responds with its {@linkplain FarmChange#backendName address and port}.
  */
 public final class BackendServers implements Closeable {
   private static final int BACKLOG = 128;

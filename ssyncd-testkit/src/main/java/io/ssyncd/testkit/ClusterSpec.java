@@ -134,8 +134,8 @@ public final class ClusterSpec {
   }
 
   /**
-   * Disables standby sync, so that records are written to a member's Pound and kernel only when it
-   * is promoted.
+   * Stops followers from continuously writing replicated records to their Pound and kernel. A
+   * member then writes the records only when it becomes the leader.
    */
   public ClusterSpec disableStandbySync() {
     return addConfigLine("http.materialise = on-promotion")

@@ -37,8 +37,8 @@ public final class ControlCall {
    * A response from the control socket.
    *
    * @param exit the exit code chosen by the daemon
-   * @param items the items streamed before the final line
-   * @param result the result in the final line; an empty object after an error
+   * @param items the list items that the daemon streamed before its result
+   * @param result the command's result; an empty object after an error
    * @param error the error message, or null on success
    */
   public record Reply(int exit, List<JsonNode> items, JsonNode result, @Nullable String error) {}

@@ -167,8 +167,8 @@ public final class DaemonCluster implements AutoCloseable {
 
   /**
    * Restarts the killed member's Pound if none of the farm's Pounds sends session events any more.
-   * Killing a daemon can stop its Pound's events until that Pound restarts, and if all Pounds are
-   * affected no member can ingest sessions.
+   * Killing a daemon can stop its Pound's events until that Pound restarts. If all Pounds are
+   * affected, no member can replicate new sessions.
    */
   public void restartPoundIfNoneSendsEvents(DaemonMember victim) {
     victim
@@ -195,8 +195,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /**
-   * Waits until all running members agree on a leader and that leader is in the state INGESTING.
-   * Returns the leader.
+   * Waits until all running members agree on a leader and that leader replicates its local changes
+   * (state INGESTING). Returns the leader.
    */
   public DaemonMember awaitLeader() {
     return await("a leader that ingests, known to all", this::agreedLeader);

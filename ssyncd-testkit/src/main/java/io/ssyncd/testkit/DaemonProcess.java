@@ -181,7 +181,8 @@ public final class DaemonProcess implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(onShutdown);
     } catch (IllegalStateException e) {
-      // The JVM is already shutting down. The hook is harmless because the daemon has exited.
+      // The JVM is already shutting down, so the shutdown hook cannot be removed. The hook is
+      // harmless because the daemon has exited.
       return;
     }
   }

@@ -24,8 +24,9 @@ public final class DataHost implements AutoCloseable {
   private static final String PATH = "/usr/sbin:/sbin:" + System.getenv("PATH");
 
   /**
-   * The kernel releases a {@code -o loop} device on its last unmount. Discards are disabled because
-   * they keep a full disk full for half a minute after files are deleted.
+   * Script that mounts the btrfs image. The kernel releases the loop device on the last unmount.
+   * Discards are disabled, because with them a full disk stays full for half a minute after files
+   * are deleted.
    */
   private static final String MOUNT_BTRFS =
       """
@@ -36,8 +37,8 @@ public final class DataHost implements AutoCloseable {
   private static final String BTRFS = "mkfs.btrfs -q -m single \"$disk\" >&2\n" + MOUNT_BTRFS;
 
   /**
-   * The kernel cannot mount two file systems with the same UUID, so a copy gets a new one. The
-   * UUIDs of its subvolumes do not change.
+   * Script that gives a copied btrfs image a new UUID and mounts it, because the kernel cannot
+   * mount two file systems with the same UUID. The UUIDs of the subvolumes do not change.
    */
   private static final String BTRFS_IMAGE = "btrfstune -f -u \"$disk\" >&2\n" + MOUNT_BTRFS;
 
@@ -95,8 +96,8 @@ public final class DataHost implements AutoCloseable {
   }
 
   /**
-   * Creates a host with 512 MiB of btrfs. The directory is created if necessary and must not be
-   * shared.
+   * Creates a simulated host with a 512 MiB btrfs file system. The directory is created if
+   * necessary, and no other host may use it.
    */
   public static DataHost btrfs(Path dir) {
     return btrfs(dir, BYTES);
@@ -134,8 +135,8 @@ public final class DataHost implements AutoCloseable {
   }
 
   /**
-   * Creates a host with 512 MiB of ZFS. The directory is created if necessary and must not be
-   * shared.
+   * Creates a simulated host with a 512 MiB ZFS pool. The directory is created if necessary, and no
+   * other host may use it.
    */
   public static DataHost zfs(Path dir) {
     return zfs(dir, BYTES);

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 public record FarmChange(String name, Farm before, Farm after, Restarted restarted) {
   /** Selects which Pounds are restarted with the edited pound.cfg before the failover. */
   public enum Restarted {
-    /** No Pound is restarted, and the file is not rewritten. */
+    /** No Pound is restarted, and pound.cfg is not rewritten. */
     UNTOUCHED,
     NOBODY,
     STANDBYS,
@@ -49,8 +49,9 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * First host number for the backends of a global service. Pound reports their sessions as backend
-   * 0 of the first service, so only a different address distinguishes them.
+   * The last IP address component of the first backend of a global service (a service outside any
+   * listener). Pound reports the sessions of a global service as backend 0 of the first service, so
+   * only the address distinguishes them.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 
@@ -74,7 +75,7 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
    * it.
    *
    * @param path the service's URL path
-   * @param backend the backend's {@linkplain #name address and port}
+   * @param backend the backend's {@linkplain #backendName address and port}
    */
   public boolean keepsBackend(String path, String backend) {
     return after.listeners().stream()

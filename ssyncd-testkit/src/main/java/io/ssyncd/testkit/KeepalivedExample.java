@@ -27,7 +27,10 @@ public final class KeepalivedExample {
 
   private final String example;
 
-  /** Creates an adapter from the text of an example keepalived.conf. */
+  /**
+   * Creates an adapter from the text of an example keepalived.conf. Real-time settings are removed
+   * if this host cannot grant them.
+   */
   public KeepalivedExample(String text) {
     example = REAL_TIME ? text : text.replaceAll("(?m)^ *vrrp_r(t_priority|limit_rttime).*\n", "");
   }
@@ -117,7 +120,10 @@ public final class KeepalivedExample {
         directory);
   }
 
-  /** Applies the two changes that the example's comments prescribe for {@code gate = priority}. */
+  /**
+   * Adapts the example keepalived.conf to the ssyncd setting {@code promotion.gate = priority}, by
+   * changing the track file's initial value and weight.
+   */
   public static String forPriorityGate(String example) {
     return replaceRequired(
         replaceRequired(example, " init_file -254\n", " init_file 0\n"),

@@ -68,7 +68,8 @@ public final class KeepalivedProcess implements AutoCloseable {
   public KeepalivedProcess configure(String text) {
     try {
       Files.createDirectories(directory);
-      // Prepend the top-level net_namespace keyword, because the example assumes a dedicated host.
+      // Prepend net_namespace so that keepalived runs in the test's network namespace. The example
+      // configuration assumes a dedicated host.
       Files.writeString(config(), "net_namespace " + namespace.name() + "\n" + text);
       return this;
     } catch (IOException e) {

@@ -12,9 +12,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Simulates the backup of a legacy C++ ssyncd pair. It sends the captured hello frame (test vector
- * 50) and stores the master's updates as the C++ ssyncd does, without its bugs. It reads until
- * {@link #stall} is called. Thread-safe.
+ * Simulates the backup of a legacy C++ ssyncd pair. The simulator sends a hello frame captured from
+ * the C++ ssyncd, and stores the master's updates as the C++ ssyncd does, without its bugs. It
+ * reads until {@link #stall} is called. Thread-safe.
  */
 public final class LegacyBackupSimulator implements AutoCloseable {
   private final Socket socket = new Socket();

@@ -17,10 +17,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates the master of a legacy C++ ssyncd pair, based on captured traffic (test vectors 50 and
- * 51). It responds to a hello with a full dump and then streams updates. The dump has xt_recent
- * entries before sessions, in the C++ map order, and no end marker. Like the C++ ssyncd, it sends
- * only the low 8 bits of ids, and garbage ids in a CLEAR frame. Thread-safe.
+ * Simulates the master of a legacy C++ ssyncd pair, based on captured traffic (numbers 50 and 51 in
+ * {@link ProtocolCaptures}). The simulator responds to a hello frame with a full dump and then
+ * streams updates. The dump lists xt_recent entries and then sessions, each sorted by key, and has
+ * no end marker. Like the C++ ssyncd, the simulator sends only the low 8 bits of ids, and garbage
+ * ids in a CLEAR frame. Thread-safe.
  */
 public final class LegacyMasterSimulator implements AutoCloseable {
   private static final byte[] HELLO = ProtocolCaptures.bytes("50");

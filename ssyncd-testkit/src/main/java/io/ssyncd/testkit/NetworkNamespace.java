@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A private network namespace for a test, with its own firewall and xt_recent tables. A holder
- * process keeps it open and exits with this JVM, because it reads a pipe from it. The tables are
- * accessible from any namespace through the holder's directory in /proc. Requires root, ip and
- * iptables-legacy.
+ * A private network namespace for a test, with its own firewall and xt_recent tables. A child
+ * process keeps the namespace open, and exits when this JVM does because it reads a pipe from this
+ * JVM. The tables are accessible from any namespace through that process's directory in /proc.
+ * Requires root, ip and iptables-legacy.
  */
 public final class NetworkNamespace implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NetworkNamespace.class);

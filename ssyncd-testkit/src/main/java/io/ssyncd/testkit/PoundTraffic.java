@@ -12,7 +12,8 @@ import java.util.Base64;
 /** Sends HTTP requests that carry a chosen session key to a real Pound, for any session type. */
 public final class PoundTraffic {
   /**
-   * The timeout is long because Pound stalls while the client of its session socket is not reading.
+   * The HTTP timeout is long, because Pound stops serving requests while the daemon does not read
+   * from Pound's session socket.
    */
   private static final int TIMEOUT_MILLIS = 120_000;
 

@@ -7,8 +7,8 @@ import java.util.Set;
 
 /**
  * Sends a steady stream of new clients of one farm to the Pounds of all members. Every Pound
- * creates sessions, and the followers' sessions are merged unless {@code http.adopt = never}. Not
- * thread-safe.
+ * therefore creates sticky sessions. Sessions that are created on followers are also merged into
+ * the replicated state, unless {@code http.adopt = never}. Not thread-safe.
  */
 public final class SteadyClientTraffic {
   private static final int LONGER_THAN_ANY_TEST_SECONDS = 3600;
@@ -57,8 +57,8 @@ public final class SteadyClientTraffic {
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void stop(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
-      // A new rate command cancels the previous one, and a duration of zero ends it after one
-      // request.
+      // Stop the traffic by replacing it: the simulator's "rate" command cancels the previous one,
+      // and a duration of zero ends after one request.
       sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
       member.pound(farm).command("wait");
     }

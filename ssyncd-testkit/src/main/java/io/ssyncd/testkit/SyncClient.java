@@ -121,13 +121,16 @@ public final class SyncClient implements Closeable {
     return SyncFrame.parse(all);
   }
 
-  /** Returns the number of frames in the bytes, or -1 if the last frame is incomplete. */
+  /**
+   * Returns the number of frames in the bytes, or -1 if the bytes are malformed or the last frame
+   * is incomplete.
+   */
   private static int countCompleteFrames(byte[] bytes) {
     try {
       return SyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
-      // If the bytes are malformed and not just incomplete, the caller reports that after its
-      // timeout.
+      // The last frame may still be arriving. If the bytes are really malformed, the caller parses
+      // them again and fails after its timeout.
       return -1;
     }
   }

@@ -12,8 +12,9 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * An {@link Intake} for tests that applies each offered mutation synchronously to a local {@link
- * SessionTable}, without a Raft log. It also records the offered mutations. Thread-safe.
+ * A test implementation of {@link Intake}, the queue through which local changes enter replication.
+ * It applies each offered mutation synchronously to a local {@link SessionTable}, without a Raft
+ * log, and records the offered mutations. Thread-safe.
  */
 public final class TableIntake implements Intake {
   private static final String MEMBER = "test";
@@ -25,7 +26,7 @@ public final class TableIntake implements Intake {
   private boolean full;
   private volatile boolean labelsEnabled;
 
-  /** Creates an intake whose replicated state is empty. */
+  /** Creates an instance whose replicated state is empty. */
   public TableIntake() {
     table.apply(1, EntryCodec.encode(new Entry.Open(MEMBER, new UUID(0, 1))));
   }
@@ -51,8 +52,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Records that the farm, table or map was cleared or purged at the given time, without deleting
-   * records. This simulates a member that learned of the deletion from a snapshot.
+   * Records that all records of the farm, table or map were deleted at the given time, but does not
+   * delete any record. This simulates a member that learned of the deletion from a Raft snapshot.
    */
   public synchronized void addDropWatermark(Scope scope, long atMs) {
     UUID request =
@@ -71,8 +72,9 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Simulates a cluster in which all members support session labels, so that {@link #readsLabels}
-   * returns true.
+   * Simulates a cluster in which all members can read session labels (which identify a session's
+   * service and backend independently of their positions in pound.cfg), so that {@link
+   * #readsLabels} returns true.
    */
   public void enableLabels() {
     labelsEnabled = true;
@@ -93,7 +95,10 @@ public final class TableIntake implements Intake {
     replacements++;
   }
 
-  /** Returns how often the source has reported that its process, such as Pound, was replaced. */
+  /**
+   * Returns how often the code under test has called {@link #replaced} to report that the local
+   * proxy was restarted and lost its sessions.
+   */
   public synchronized int replacementCount() {
     return replacements;
   }

@@ -28,8 +28,7 @@ public final class WatchStream implements AutoCloseable {
   private final CompletableFuture<Void> firstItemReceived = new CompletableFuture<>();
 
   /**
-   * Is notified of each Pound session that the watched member adds to or updates in its replicated
-   * state.
+   * Receives each Pound session that the watched member adds to or updates in its replicated state.
    */
   public interface PutListener {
     /**

@@ -9,7 +9,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
-/** Who hears what, and when nobody does any more. */
+/**
+ * Specifies which connection receives Pound's session events, and when Pound stops sending them.
+ */
 abstract class ConnectionsContract extends PoundConformance {
   @Test
   void sendsNoEventsBeforeSyncRequest() throws IOException {
@@ -47,7 +49,10 @@ abstract class ConnectionsContract extends PoundConformance {
     assertThat(keys(frames(young, 1))).containsExactly("b");
   }
 
-  /** A connection that Pound has accepted: it took a WRITE of that key from it. */
+  /**
+   * Opens a connection and confirms that Pound has accepted it by writing a session with the given
+   * key.
+   */
   private SyncClient accepted(String text) throws IOException {
     SyncClient client = connect();
     client.send(write(0, 3, 1, text).encode());
@@ -126,7 +131,10 @@ abstract class ConnectionsContract extends PoundConformance {
     assertThat(keys(frames(last, 1))).containsExactly("heard");
   }
 
-  /** Lets Pound run into a full socket, and hangs up while it waits there. */
+  /**
+   * Fills the socket buffer with events, then closes the connection while Pound is blocked in a
+   * send.
+   */
   private void breakEventStream(SyncClient client) throws IOException {
     Thread traffic = startBackgroundTraffic(600);
     awaitTrafficBlocked();
@@ -172,7 +180,10 @@ abstract class ConnectionsContract extends PoundConformance {
 
   private final AtomicInteger progress = new AtomicInteger();
 
-  /** Until some hundred frames are out and no more follow. */
+  /**
+   * Waits until at least 100 requests have completed and the background traffic has stopped making
+   * progress.
+   */
   private void awaitTrafficBlocked() {
     int[] last = {-1};
     Awaitility.await()

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What kills every Pound. */
+/** Specifies the malformed frames that crash both the real Pound and the simulator. */
 abstract class CrashesContract extends PoundConformance {
   static Stream<Arguments> deadly() {
     SyncFrame good = write(0, 3, 1, "key");

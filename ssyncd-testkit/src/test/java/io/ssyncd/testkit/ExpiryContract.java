@@ -6,12 +6,12 @@ import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** What every Pound says of sessions that have outlived their TTL. */
+/** Specifies the events that both the real Pound and the simulator send when sessions expire. */
 abstract class ExpiryContract extends PoundConformance {
-  /** Two sweeps of the real one. */
+  /** A timeout that covers two of the real Pound's expiry sweeps, which run every 60 seconds. */
   private static final Duration SWEEPS = Duration.ofSeconds(130);
 
-  /** Makes the sweep come, where it does not come by itself. */
+  /** Triggers an expiry sweep if the Pound under test does not run one automatically. */
   abstract void sweep() throws IOException;
 
   @Test

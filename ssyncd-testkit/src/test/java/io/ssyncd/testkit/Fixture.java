@@ -7,17 +7,22 @@ import io.ssyncd.pound.standin.Farm.Service;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import java.util.List;
 
-/** The farm that the captures come from, as far as they show it, and some services more. */
+/**
+ * Defines the test farm: the services that appear in the protocol captures, plus a few additional
+ * ones.
+ */
 final class Fixture {
   static final String FARM = "f1";
 
-  /** Longer than any test, and than the time since the captures were taken. */
+  /**
+   * A session TTL in seconds that exceeds both any test run and the age of the protocol captures.
+   */
   static final int LONG = 1_000_000_000;
 
-  /** Of the header service of {@link #expiring}. */
+  /** The session TTL in seconds of the header service in the {@link #expiring} farm. */
   static final int SHORT = 5;
 
-  /** Services of listener 1 that no capture shows. */
+  /** The positions of the services of listener 1 that appear in no protocol capture. */
   static final int IPV6 = 2;
 
   static final int REDIRECTING = 3;
@@ -28,7 +33,10 @@ final class Fixture {
     return farm(LONG);
   }
 
-  /** The same, with sessions of listener 1, service 1 that live {@link #SHORT} seconds. */
+  /**
+   * Returns the test farm in which sessions of listener 1, service 1 expire after {@link #SHORT}
+   * seconds.
+   */
   static Farm expiring() {
     return farm(SHORT);
   }

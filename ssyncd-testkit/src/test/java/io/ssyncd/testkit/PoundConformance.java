@@ -19,12 +19,15 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the conformance suites share: one Pound, restarted before each test. */
+/**
+ * Base class of the Pound conformance tests. Runs one Pound, real or simulated, and restarts it
+ * before each test.
+ */
 @TestInstance(Lifecycle.PER_CLASS)
 abstract class PoundConformance {
   static final String FARM = Fixture.FARM;
 
-  /** How long nothing must come before a stream counts as quiet. */
+  /** The time without incoming data after which a stream is considered idle. */
   static final Duration QUIET = Duration.ofMillis(200);
 
   static final Duration SOON = Duration.ofSeconds(10);
@@ -39,7 +42,7 @@ abstract class PoundConformance {
     pound = start(directory);
   }
 
-  /** Empty tables and no connection, as after a restart. */
+  /** Restarts Pound's worker so that each test begins without sessions or connections. */
   @BeforeEach
   void freshWorker() throws IOException {
     if (pound instanceof PoundSimulatorProcess standIn && pound.isAlive()) {
@@ -62,7 +65,7 @@ abstract class PoundConformance {
     pound.close();
   }
 
-  /** Connects; a worker that has just come up may not listen yet. */
+  /** Connects to Pound, retrying because a newly started worker may not be listening yet. */
   SyncClient connect() {
     SyncClient client =
         Awaitility.await()
@@ -73,7 +76,10 @@ abstract class PoundConformance {
     return client;
   }
 
-  /** Connects to an empty Pound and asks for its dump; when it returns the client hears. */
+  /**
+   * Connects to a Pound without sessions, sends a sync request, and waits until the client receives
+   * session events.
+   */
   SyncClient listen() throws IOException {
     SyncClient client = connect();
     client.send(SyncFrame.syncRequest(FARM));
@@ -94,17 +100,23 @@ abstract class PoundConformance {
     return client;
   }
 
-  /** That many frames, and what else comes before it is quiet. */
+  /**
+   * Reads the expected number of frames, plus any further frames that arrive before the stream goes
+   * idle.
+   */
   static List<SyncFrame> frames(SyncClient client, int expected) throws IOException {
     return client.readFrames(expected, SOON, QUIET);
   }
 
-  /** A dump of that many sessions, and what else comes before it is quiet. */
+  /**
+   * Requests a session dump and reads the expected number of frames, plus any that arrive before
+   * the stream goes idle.
+   */
   static List<SyncFrame> dump(SyncClient client, int expected) throws IOException {
     return client.requestDump(FARM, expected, SOON, QUIET);
   }
 
-  /** Reads as many bytes as are expected, which must be all. */
+  /** Asserts that the client receives the expected bytes and nothing more. */
   static void assertReceivesExactly(SyncClient client, byte[] expected) throws IOException {
     assertThat(client.read(expected.length, SOON)).isEqualTo(expected);
     assertThat(client.readFrames(QUIET)).isEmpty();
@@ -114,12 +126,14 @@ abstract class PoundConformance {
     connect().send(bytes);
   }
 
-  /** Sends a WRITE and returns what the dump shows, which is one session. */
+  /**
+   * Sends WRITE frames and returns Pound's session dump, which is expected to contain one session.
+   */
   List<SyncFrame> writeAndDump(byte[] frames) throws IOException {
     return writeAndDump(frames, 1);
   }
 
-  /** Sends WRITEs and returns what the dump shows. */
+  /** Sends WRITE frames and returns Pound's session dump. */
   List<SyncFrame> writeAndDump(byte[] frames, int expected) throws IOException {
     SyncClient client = connect();
     client.send(frames);
@@ -129,7 +143,7 @@ abstract class PoundConformance {
   void assertCrashesPound(byte[]... pieces) throws IOException {
     SyncClient client = connect();
     for (byte[] piece : pieces) {
-      // Pound reads one piece before the next one comes.
+      // The pause lets Pound read each piece before the next one arrives.
       if (!client.sendAndCheckOpen(piece, Duration.ofMillis(100))) {
         break;
       }
@@ -148,8 +162,8 @@ abstract class PoundConformance {
   }
 
   /**
-   * A capture of one frame with the backend and the last access of another: what may differ between
-   * two Pounds that saw the same request.
+   * Returns a captured frame with its backend and last access time replaced by those of {@code
+   * from}. These fields may differ between two Pounds that handled the same request.
    */
   static byte[] withVariables(byte[] capture, SyncFrame from) {
     int backendAt = 5 + 1 + 1 + FARM.length() + 8;

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/** The real Pound that {@code SSYNCD_POUND} names does what the contracts say. */
+/** Runs the conformance tests against the real Pound binary named by {@code SSYNCD_POUND}. */
 @EnabledIf("available")
 class RealPoundTest {
 
@@ -56,7 +56,7 @@ class RealPoundTest {
 
     @Override
     void sweep() throws IOException {
-      // The real one sweeps each 60 s.
+      // The real Pound removes expired sessions automatically every 60 seconds.
     }
   }
 }

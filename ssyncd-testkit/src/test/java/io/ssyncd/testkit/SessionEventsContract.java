@@ -19,9 +19,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What every Pound says of its sessions: the captured bytes. */
+/**
+ * Checks that the session events of the real or simulated Pound match the bytes in the protocol
+ * captures.
+ */
 abstract class SessionEventsContract extends PoundConformance {
-  /** Name of the capture, listener, service, key of the request that made it. */
+  /**
+   * Returns the test cases: a capture's name, and the listener, service and session key of the
+   * request that produced it.
+   */
   static Stream<Arguments> requestsAndCaptures() {
     return Stream.of(
         Arguments.of("10", 0, 3, "abc"),
@@ -172,11 +178,11 @@ abstract class SessionEventsContract extends PoundConformance {
 
     List<String> dumped = keys(dump(client, 15));
 
-    // As the real Pound dumped them (OpenSSL 3.0).
+    // The expected order was recorded from the real Pound with OpenSSL 3.0.
     assertThat(dumped).containsExactly(ORDER);
   }
 
-  /** Taken from the real Pound. */
+  /** The order in which the real Pound dumps these session keys. */
   private static final String[] ORDER = {
     "key-57", "key-58", "key-56", "key-46", "key-51", "key-48", "key-50", "key-47", "key-55",
     "key-49", "key-53", "key-54", "key-59", "key-52", "key-45"

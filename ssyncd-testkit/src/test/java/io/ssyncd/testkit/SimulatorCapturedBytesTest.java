@@ -17,7 +17,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The stand-in, at the second of a capture, says exactly the captured bytes. */
+/**
+ * Checks that the Pound simulator sends exactly the captured bytes when its clock is set to the
+ * time of the capture.
+ */
 class SimulatorCapturedBytesTest {
   private static final Duration SOON = Duration.ofSeconds(10);
 
@@ -48,7 +51,8 @@ class SimulatorCapturedBytesTest {
   void addEventsMatchCapturedBytes(String capture) throws IOException {
     for (SyncFrame frame : SyncFrame.parse(ProtocolCaptures.bytes(capture))) {
       clock.set(frame.lastAccess());
-      // A key over 127 bytes comes only by WRITE; 36 is the dump of one.
+      // Only a WRITE frame can create a key longer than 127 bytes. Capture 36 is the dump of such a
+      // key.
       if (frame.key().length > 127) {
         client.send(
             frame
@@ -140,7 +144,8 @@ class SimulatorCapturedBytesTest {
 
   @Test
   void ignoresLegacyMasterToBackupFrames() throws IOException {
-    // A master's frames to its backup are CLEAR, ADD, UPDATE, DELETE: Pound ignores them all.
+    // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
+    // four.
     pound.add(0, 0, PoundProcess.key("alpha"), 1);
     client.send(ProtocolCaptures.bytes("51"));
     client.send(ProtocolCaptures.bytes("31"));

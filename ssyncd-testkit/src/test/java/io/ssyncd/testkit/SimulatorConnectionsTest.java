@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-/** Who hears what from the stand-in. */
+/** Runs the connection conformance tests against the Pound simulator. */
 @Tag("long")
 class SimulatorConnectionsTest extends ConnectionsContract {
   @Override

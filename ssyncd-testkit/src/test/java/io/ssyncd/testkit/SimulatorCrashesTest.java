@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-/** What kills the stand-in. */
+/** Runs the crash conformance tests against the Pound simulator. */
 @Tag("long")
 class SimulatorCrashesTest extends CrashesContract {
   @Override

@@ -3,7 +3,10 @@ package io.ssyncd.testkit;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** What the stand-in's sweep says; a test says when it comes. */
+/**
+ * Runs the session expiry conformance tests against the Pound simulator, triggering each sweep
+ * explicitly.
+ */
 class SimulatorExpiryTest extends ExpiryContract {
   @Override
   PoundProcess start(Path directory) throws IOException {

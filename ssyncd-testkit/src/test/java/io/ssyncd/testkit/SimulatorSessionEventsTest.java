@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-/** What the stand-in announces. */
+/** Runs the session event conformance tests against the Pound simulator. */
 @Tag("long")
 class SimulatorSessionEventsTest extends SessionEventsContract {
   @Override

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-/** What the stand-in takes from others. */
+/** Runs the WRITE frame conformance tests against the Pound simulator. */
 @Tag("long")
 class SimulatorWritesTest extends WritesContract {
   @Override

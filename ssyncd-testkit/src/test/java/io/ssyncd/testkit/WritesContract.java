@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What becomes of the WRITEs and other requests that every Pound takes. */
+/** Specifies how both the real Pound and the simulator handle WRITE frames and other requests. */
 abstract class WritesContract extends PoundConformance {
   @Test
   void dumpedContentFieldIsTheBackendAddress() throws IOException {
@@ -54,7 +54,8 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void legacyWritesAreStoredOnlyForExistingBackends() throws IOException {
-    // Three frames; the third names backend 2 of a service that has two.
+    // The capture has three frames. The third refers to backend index 2 of a service with only two
+    // backends.
     assertThat(keys(writeAndDump(ProtocolCaptures.bytes("30"), 2)))
         .containsExactlyInAnyOrder("user-session-key-00000000", "user-session-key-00000001");
     assertThat(pound.isAlive()).isTrue();

@@ -27,14 +27,15 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * A daemon whose table is not what the log says: while a file {@code garble} lies beside its data
- * directory, each session that is applied is a second younger. A bug would do that, or bad memory.
- * Put in the place of {@link Main} by {@code SSYNCD_JAVA_OPTS}, whose arguments it takes.
+ * A daemon whose state diverges from the Raft log, as it would after a bug or memory corruption.
+ * While a file named {@code garble} exists next to the data directory, the daemon adds one second
+ * to the last access time of each session it applies. Tests substitute this class for {@link Main}
+ * through {@code SSYNCD_JAVA_OPTS}.
  */
 public final class DivergingStateDaemon {
   private DivergingStateDaemon() {}
 
-  /** Runs until it is killed. */
+  /** Runs the daemon until it is killed or receives a quit request. */
   public static void main(String[] args) throws Exception {
     Path file = Path.of(args[List.of(args).indexOf("--config") + 1]);
     Settings settings = SettingsFile.read(file);

@@ -1,4 +1,4 @@
-/** Daemons that misbehave, for tests. */
+/** Deliberately faulty daemons for system tests. Start with {@link DivergingStateDaemon}. */
 @NullMarked
 package io.ssyncd.daemon;
 

@@ -14,7 +14,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Listens where a Pound would, and says what no Pound says. */
+/**
+ * Listens on a Pound sync socket and sends arbitrary bytes, to test how the daemon handles
+ * malformed input.
+ */
 public final class FakePound implements AutoCloseable {
   private final Path socket;
   private final ServerSocketChannel server;
@@ -24,7 +27,7 @@ public final class FakePound implements AutoCloseable {
   private final AtomicInteger connections = new AtomicInteger();
   private volatile Greeting greeting = new Greeting(new byte[0], false);
 
-  /** What is said to who connects, and whether the stream ends after it. */
+  /** The bytes to send to each new connection, and whether to shut down the output afterwards. */
   @SuppressWarnings("ArrayRecordComponent")
   private record Greeting(byte[] bytes, boolean ends) {}
 
@@ -44,12 +47,17 @@ public final class FakePound implements AutoCloseable {
     return pound;
   }
 
-  /** Says this to whoever connects from now on, and then nothing more. */
+  /**
+   * Closes existing connections. Each new connection receives the given bytes and then stays open.
+   */
   public void sendOnConnect(byte[] bytes) throws IOException {
     sendOnConnect(bytes, false);
   }
 
-  /** Says this to whoever connects from now on, and ends the stream. */
+  /**
+   * Closes existing connections. Each new connection receives the given bytes followed by end of
+   * stream.
+   */
   public void sendOnConnectThenClose(byte[] bytes) throws IOException {
     sendOnConnect(bytes, true);
   }
@@ -59,7 +67,6 @@ public final class FakePound implements AutoCloseable {
     hangUp();
   }
 
-  /** Closes every connection. */
   void hangUp() throws IOException {
     for (SocketChannel channel : open) {
       channel.close();
@@ -67,7 +74,7 @@ public final class FakePound implements AutoCloseable {
     open.clear();
   }
 
-  /** To all that are connected. */
+  /** Sends the bytes to every connected client. */
   public void sendToAll(byte[] bytes) throws IOException {
     for (SocketChannel channel : open) {
       if (channel.isOpen()) {
@@ -89,7 +96,8 @@ public final class FakePound implements AutoCloseable {
         if (server.isOpen()) {
           greetOne(channel);
         } else {
-          channel.close(); // close() has been past the others already
+          // close() has already closed the other connections and may have missed this one.
+          channel.close();
         }
       } catch (IOException closed) {
         log.debug("no more connections", closed);
@@ -97,7 +105,9 @@ public final class FakePound implements AutoCloseable {
     }
   }
 
-  /** Who has hung up already hears nothing; the next one does. */
+  /**
+   * Sends the initial bytes to a new connection. A client that has already disconnected is ignored.
+   */
   private void greetOne(SocketChannel channel) {
     Greeting now = greeting;
     try {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.testkit.DaemonMember;
 
-/** The part of a member's status that says where a farm's sessions come from. */
+/** Extracts the entry for one farm from a member's status JSON. */
 public final class FarmStatusJson {
   private FarmStatusJson() {}
 
@@ -12,7 +12,10 @@ public final class FarmStatusJson {
     return findEntry(member, "sources", farm);
   }
 
-  /** Such as {@code sinks}. */
+  /**
+   * Returns the entry for a farm or table from a status array such as {@code sinks}, or a missing
+   * node if there is none.
+   */
   static JsonNode findEntry(DaemonMember member, String array, String scope) {
     JsonNode all = member.status().map(s -> s.path(array)).orElse(MissingNode.getInstance());
     for (JsonNode one : all) {

@@ -1,14 +1,21 @@
 package io.ssyncd.system;
 
-/** Shapes of the system tests' farms, see {@link io.ssyncd.pound.standin.Farm#ofSpec}. */
+/**
+ * Farm layouts for the system tests, in the syntax of {@link io.ssyncd.pound.standin.Farm#ofSpec}.
+ */
 public final class Farms {
-  /** Two listeners, of two services and one; sessions live for ten minutes. */
+  /**
+   * Two listeners, the first with two services and the second with one. Sessions expire after ten
+   * minutes.
+   */
   public static final String THREE_SERVICES = "2x600,3x600/2x600";
 
   /** One listener with one service of two backends. */
   public static final String ONE_SERVICE = "2x600";
 
-  /** Two services; sessions live for a day, so that none that is missing has expired. */
+  /**
+   * Two services with a session TTL of one day, so that expiry cannot explain a missing session.
+   */
   public static final String LASTING = "2x86400,3x86400";
 
   private Farms() {}

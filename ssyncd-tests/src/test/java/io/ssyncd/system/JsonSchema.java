@@ -17,14 +17,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What docs/reference/json.md promises of each verb's document, and whether a document keeps it.
+ * Validates the JSON output of a command against the fields documented in docs/reference/json.md.
  */
 public final class JsonSchema {
   private static final Path MANUAL = Path.of("..", "docs", "reference", "json.md");
   private static final Pattern ROW = Pattern.compile("\\| (`.+`) \\| ([^|]+) \\|.*");
   private static final Pattern NAME = Pattern.compile("`([^`]+)`");
 
-  /** Field paths and their types, in the manual's order. */
+  /** Maps each documented field path to its type, in the order of the manual. */
   private final Map<String, String> fields = new LinkedHashMap<>();
 
   private final String verb;
@@ -33,7 +33,10 @@ public final class JsonSchema {
     this.verb = verb;
   }
 
-  /** The section of a heading; a heading may name more than one verb. */
+  /**
+   * Reads a command's schema from its section of the manual. One section heading may list several
+   * commands.
+   */
   public static JsonSchema of(String verb) {
     JsonSchema schema = new JsonSchema(verb);
     boolean in = false;
@@ -61,7 +64,7 @@ public final class JsonSchema {
     }
   }
 
-  /** Fails unless the document has every field that it has to have, and none that is unknown. */
+  /** Asserts that the document has every required field and no undocumented field. */
   public void check(JsonNode document) {
     assertThat(document.path("version").asInt()).as(verb + ": version").isEqualTo(1);
     for (Map.Entry<String, String> field : fields.entrySet()) {
@@ -73,7 +76,10 @@ public final class JsonSchema {
     assertThat(unknown).as(verb + ": fields that docs/reference/json.md does not name").isEmpty();
   }
 
-  /** How many objects were found where a field's parent is: for a test that wants some. */
+  /**
+   * Returns all nodes at a dotted path, in which {@code *} matches every field and {@code []}
+   * matches every array element.
+   */
   public static List<JsonNode> at(JsonNode document, String path) {
     List<JsonNode> now = List.of(document);
     for (String step : path.isEmpty() ? new String[0] : path.split("\\.")) {
@@ -138,7 +144,10 @@ public final class JsonSchema {
                         .replace("\u0000", "\\[\\]")));
   }
 
-  /** Lists of objects are looked into, but for the pairs of diff: those are records. */
+  /**
+   * Collects all field paths recursively, including those inside arrays. Skips the record pairs in
+   * the output of {@code diff}.
+   */
   private void paths(JsonNode node, String prefix, TreeSet<String> to) {
     for (Map.Entry<String, JsonNode> field : node.properties()) {
       String path = prefix + field.getKey().replace('.', '_');

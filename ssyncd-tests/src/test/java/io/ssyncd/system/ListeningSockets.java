@@ -10,13 +10,16 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** What a process listens on, from /proc (proc(5), net/tcp). */
+/** Lists the sockets on which a process listens, using /proc/PID/net (see proc(5)). */
 public final class ListeningSockets {
   private static final String TCP_LISTEN = "0A";
 
   private ListeningSockets() {}
 
-  /** Such as {@code tcp 127.0.0.1:7777}: TCP sockets that listen, and every UDP socket. */
+  /**
+   * Returns the listening TCP sockets and all UDP sockets of a process, formatted like {@code tcp
+   * 127.0.0.1:7777}.
+   */
   public static List<String> of(long pid) throws IOException {
     Set<String> inodes = inodes(pid);
     List<String> found = new ArrayList<>();
@@ -54,7 +57,10 @@ public final class ListeningSockets {
     }
   }
 
-  /** Words of 32 bits in the host's order, which is little-endian on all we run on. */
+  /**
+   * Decodes an address from /proc/net, which consists of 32-bit words in host byte order. Assumes a
+   * little-endian host.
+   */
   private static String address(String hex) throws IOException {
     String[] parts = hex.split(":");
     byte[] bytes = new byte[parts[0].length() / 2];

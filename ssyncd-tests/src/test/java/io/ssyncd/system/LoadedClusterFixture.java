@@ -14,8 +14,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Three daemons as operators start them (the distribution's own flags and time-outs, fsync),
- * clients that come all the while, and a record of what was acknowledged: what disasters happen to.
+ * Base class for fault tests. Runs three daemons with production JVM flags, timeouts and fsync
+ * under continuous client traffic, and records which sessions were acknowledged.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 public abstract class LoadedClusterFixture {
@@ -33,7 +33,8 @@ public abstract class LoadedClusterFixture {
         ClusterSpec.in(dir)
             .defaultElectionTimeout()
             .addConfigLine("cluster.durability = fsync")
-            // Clients come to every Pound. Without merging, an acknowledged one proves who leads.
+            // Every Pound receives traffic. A new leader must not adopt local sessions, so that an
+            // acknowledged session identifies the leader.
             .addConfigLine("http.adopt = never")
             .environment("SSYNCD_JAVA_OPTS", "")
             .farm("f1", Farms.LASTING)
@@ -48,7 +49,10 @@ public abstract class LoadedClusterFixture {
     cluster.close();
   }
 
-  /** When the first client of one of these, of whom one will lead, was acknowledged. */
+  /**
+   * Waits until one of the followers has become leader, and returns the time in nanoseconds at
+   * which its first session was acknowledged.
+   */
   public long awaitFirstAcknowledgedNanos(List<DaemonMember> followers) {
     return cluster.await(
         "a client of the next leader acknowledged",

@@ -3,7 +3,10 @@ package io.ssyncd.system;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How long a cluster acknowledged nothing, time after time: to be logged, not judged. */
+/**
+ * Collects the periods during which a cluster acknowledged no sessions. Tests log these durations
+ * but do not assert on them.
+ */
 public final class PauseDurations {
   private static final long NANOS_PER_MS = 1_000_000;
 

@@ -10,8 +10,9 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The HTTP side of a balancer's Pound, which the stand-in does not have: a process on that balancer
- * that answers at 127.0.0.1:80 as one does whose backends are dead. Used by one thread.
+ * Simulates Pound's HTTP listener, which the Pound simulator lacks. Runs as a process on the
+ * balancer and responds with 503 on 127.0.0.1:80, like a Pound whose backends are down. Not
+ * thread-safe.
  */
 public final class PoundHttpSimulator implements AutoCloseable {
   private static final int PORT = 80;
@@ -21,9 +22,9 @@ public final class PoundHttpSimulator implements AutoCloseable {
   private Process process;
 
   /**
-   * Starts it.
+   * Starts the HTTP server process on the given host.
    *
-   * @param java the program, which is what keepalived tells it by
+   * @param java the Java executable, by whose name keepalived identifies the process
    */
   public PoundHttpSimulator(Host host, Path java) throws IOException {
     command =
@@ -50,7 +51,7 @@ public final class PoundHttpSimulator implements AutoCloseable {
     }
   }
 
-  /** What the process does. */
+  /** Runs in the child process and responds to every request with 503. */
   public static void main(String... unused) throws IOException {
     HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", PORT), 0);
     server.createContext(
@@ -67,22 +68,22 @@ public final class PoundHttpSimulator implements AutoCloseable {
     return process.pid();
   }
 
-  /** Takes requests, and answers none. */
+  /** Sends SIGSTOP, so that connections are still accepted but receive no response. */
   public void suspend() {
     ExternalCommand.run(List.of("kill", "-STOP", Long.toString(pid()))).assertSuccess();
   }
 
-  /** Goes on. */
+  /** Sends SIGCONT to the suspended process. */
   void resume() {
     ExternalCommand.run(List.of("kill", "-CONT", Long.toString(pid()))).assertSuccess();
   }
 
-  /** Anew, after {@link #close}. */
+  /** Starts the process again after {@link #close}. */
   public void start() throws IOException {
     process = command.start();
   }
 
-  /** {@code kill -9}. */
+  /** Kills the process with SIGKILL and waits for it to exit. */
   @Override
   public void close() throws InterruptedException {
     int unused = process.destroyForcibly().waitFor();

@@ -17,14 +17,14 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Formats decoded records and items of {@code ssyncdctl show} as the same lines, so that they can
- * be compared. A session's service and backend are left out, because {@code show} translates them
- * with the member's pound.cfg.
+ * Formats decoded records and the JSON items of {@code ssyncdctl show} in one line format, so that
+ * tests can compare them. A session's service and backend are omitted, because {@code show}
+ * translates them using the member's pound.cfg.
  */
 public final class RecordLines {
   private RecordLines() {}
 
-  /** The lines of a JSON array of items. */
+  /** Formats each item of a JSON array from {@code ssyncdctl show} as one line. */
   public static List<String> ofItems(JsonNode items) {
     List<String> lines = new ArrayList<>();
     items.forEach(item -> lines.add(ofItem(item)));
@@ -45,7 +45,7 @@ public final class RecordLines {
     };
   }
 
-  /** The line of a record. */
+  /** Formats a decoded record as one line. */
   public static String of(SessionRecord record) {
     String scope = line(record.key().kind().word(), record.key().scopeName());
     if (record instanceof HttpSession session) {

@@ -8,13 +8,13 @@ import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
 import java.util.Set;
 
-/** What must hold once a disaster is over. */
+/** Asserts that a cluster has fully recovered after an injected fault. */
 public final class RecoveryAssertions {
   private RecoveryAssertions() {}
 
   /**
-   * All daemons run, one of them leads, their tables are equal, and no session that any member ever
-   * showed is missing. The clients have left.
+   * Stops the client traffic, then asserts that all daemons are running, a leader exists, the
+   * replicas are equal, and no acknowledged session is missing.
    *
    * @return the leader
    */

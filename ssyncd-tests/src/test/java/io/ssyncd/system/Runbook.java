@@ -11,17 +11,17 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The commands of a page of the manual, by its headings. */
+/** Extracts the shell commands from manual pages and groups them into steps by section heading. */
 public final class Runbook {
   private static final Pattern HEADING = Pattern.compile("## (.*)");
   private static final Pattern COMMAND = Pattern.compile(" {4,}(lb\\d|all|ca|web\\d?)# (.*)");
 
   private final Map<String, List<Line>> steps = new LinkedHashMap<>();
 
-  /** A command and the host it is given on; {@code all}: on each balancer. */
+  /** A command and the host to run it on. The host {@code all} means every balancer. */
   public record Line(String host, String command) {}
 
-  /** Reads pages below {@code docs} as one procedure, in the given order. */
+  /** Reads pages from the {@code docs} directory as one procedure, in the given order. */
   public static Runbook read(String... pages) {
     Runbook runbook = new Runbook();
     for (String page : pages) {
@@ -48,7 +48,7 @@ public final class Runbook {
     }
   }
 
-  /** The names of all steps, in order. */
+  /** Returns the names of all steps, in order. */
   public List<String> steps() {
     return List.copyOf(steps.keySet());
   }

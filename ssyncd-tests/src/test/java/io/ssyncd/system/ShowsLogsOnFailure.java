@@ -7,13 +7,13 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.opentest4j.TestAbortedException;
 
 /**
- * Adds status and logs of the clusters to what a test fails with, so that the build's output and
- * the reports show them where they show the failure; also for what happens before and after tests.
+ * Attaches the status and logs of all test clusters to a test failure, so that they appear in the
+ * build output and reports. Also covers failures in setup and teardown methods.
  */
 public final class ShowsLogsOnFailure
     implements TestExecutionExceptionHandler, LifecycleMethodExecutionExceptionHandler {
 
-  /** What the daemons said until then. */
+  /** Carries the daemons' status and logs as a suppressed exception of the test failure. */
   private static final class DaemonLogs extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -46,7 +46,10 @@ public final class ShowsLogsOnFailure
     throw withLogs(failure);
   }
 
-  /** A wait that failed has them in its message; a skipped test has not failed. */
+  /**
+   * Attaches the logs, unless the test was skipped or the message already contains them, as it does
+   * after a timed-out wait.
+   */
   private static Throwable withLogs(Throwable failure) {
     boolean shown =
         String.valueOf(failure.getMessage()).contains(DaemonCluster.MEMBER_HEADING_PREFIX);

@@ -5,13 +5,16 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 
-/** What {@code -o json write} says. */
+/** Parses the output of {@code ssyncdctl -o json write}. */
 public final class WriteReportJson {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private WriteReportJson() {}
 
-  /** The report on the one scope that was written. */
+  /**
+   * Returns the report for the single farm, table or map that was written, and fails if there is
+   * not exactly one.
+   */
   public static JsonNode of(ExternalCommand.Result answer) throws IOException {
     JsonNode scopes = JSON.readTree(answer.out()).path("scopes");
     if (scopes.size() != 1) {

@@ -1,4 +1,7 @@
-/** System tests: real daemons from the distribution, real doubles, real kernels. */
+/**
+ * Shared fixtures for system tests, which run daemons from the distribution with simulated Pounds
+ * and real kernels. Start with {@link LoadedClusterFixture}.
+ */
 @NullMarked
 package io.ssyncd.system;
 

@@ -3,7 +3,7 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Map;
 
-/** The response to {@code clear}. */
+/** The daemon's response to {@code ssyncdctl clear}. */
 public final class ClearResponse extends JsonView {
 
   public ClearResponse(JsonNode json) {

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The fields that the responses to {@code status} and {@code top} share. The response to {@code
- * members} has only {@link #members}.
+ * The JSON fields that the daemon's responses to {@code ssyncdctl status} and {@code top} share.
+ * The response to {@code ssyncdctl members} has only {@link #members}.
  */
 public class ClusterView extends JsonView {
   private static final String WARNINGS = "warnings";

@@ -52,7 +52,7 @@ public final class DataStatusResponse extends JsonView {
       return listOf(field("copies"), DatasetReplica::new);
     }
 
-    /** Returns the members on which an operation is failing. */
+    /** Returns the members on which replication of the dataset is failing. */
     public List<String> failing() {
       return strings("failing");
     }

@@ -3,7 +3,7 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** The response to {@code diff}. */
+/** The daemon's response to {@code ssyncdctl diff}, which compares the records of two members. */
 public final class DiffResponse extends JsonView {
   private static final String MEMBERS = "members";
 
@@ -23,7 +23,10 @@ public final class DiffResponse extends JsonView {
     return listOf(field("scopes"), ScopeDiff::new);
   }
 
-  /** Returns the differences outside the records, as text. */
+  /**
+   * Returns descriptions of the differences in those parts of the replicated state that are not
+   * records.
+   */
   public List<String> rest() {
     return strings("rest");
   }
@@ -66,7 +69,10 @@ public final class DiffResponse extends JsonView {
     }
   }
 
-  /** A record on both members. {@link RecordView#isNull} holds where it is missing. */
+  /**
+   * The two members' versions of one record. If a member lacks the record, {@link
+   * RecordView#isNull} returns true for its version.
+   */
   public static final class RecordPair extends JsonView {
 
     RecordPair(JsonNode json) {

@@ -3,7 +3,10 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** The response to {@code digest}. */
+/**
+ * The daemon's response to {@code ssyncdctl digest}, which compares the members' checksums of the
+ * replicated state.
+ */
 public final class DigestResponse extends JsonView {
 
   public DigestResponse(JsonNode json) {
@@ -18,7 +21,7 @@ public final class DigestResponse extends JsonView {
     return string("result");
   }
 
-  /** Returns the digests of the entire replicated state. */
+  /** Returns each member's digest of the entire replicated state. */
   public List<MemberDigest> members() {
     return listOf(field("members"), MemberDigest::new);
   }

@@ -14,7 +14,7 @@ public final class FileSetVersionView extends JsonView {
     return field(NUMBER).asLong();
   }
 
-  /** Returns the number as text, which is empty if the number is missing. */
+  /** Returns the version number as text, or an empty string if the number is missing. */
   public String numberText() {
     return string(NUMBER);
   }
@@ -35,7 +35,7 @@ public final class FileSetVersionView extends JsonView {
     return string("state");
   }
 
-  /** Returns the reason for a refusal or rollback. */
+  /** Returns why this version was refused or rolled back, or an empty string. */
   public String why() {
     return string("why", "");
   }

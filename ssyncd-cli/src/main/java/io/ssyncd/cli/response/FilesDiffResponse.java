@@ -11,7 +11,10 @@ public final class FilesDiffResponse extends JsonView {
     super(json);
   }
 
-  /** Returns a member name or version number, or an empty string if no version exists. */
+  /**
+   * Returns the member name or version number with which the local files were compared, or an empty
+   * string if no version has been published.
+   */
   public String against() {
     return string("against");
   }
@@ -20,7 +23,7 @@ public final class FilesDiffResponse extends JsonView {
     return listOf(field("files"), FileDiff::new);
   }
 
-  /** Returns how many differing files were omitted. */
+  /** Returns how many differing files were omitted from the response. */
   public long more() {
     return field("more").asLong();
   }
@@ -29,7 +32,7 @@ public final class FilesDiffResponse extends JsonView {
     return json().hasNonNull(WITHHELD);
   }
 
-  /** Describes the files that this host cannot replicate. */
+  /** Returns a description of the local files that this host cannot replicate. */
   public String withheld() {
     return string(WITHHELD);
   }
@@ -63,12 +66,15 @@ public final class FilesDiffResponse extends JsonView {
       return string("hidden", "");
     }
 
-    /** Returns the old value of an attribute, or a dash. */
+    /**
+     * Returns a file attribute's value in the version or on the member being compared against, or a
+     * dash if there is none.
+     */
     public String before(String attribute) {
       return field("before").path(attribute).asText("-");
     }
 
-    /** Returns the new value of an attribute, or a dash. */
+    /** Returns a file attribute's value on this host, or a dash if there is none. */
     public String after(String attribute) {
       return field("after").path(attribute).asText("-");
     }

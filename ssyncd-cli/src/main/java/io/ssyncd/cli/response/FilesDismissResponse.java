@@ -3,7 +3,10 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** The response to {@code files dismiss}. */
+/**
+ * The daemon's response to {@code ssyncdctl files dismiss}, which clears the warning about conflict
+ * copies.
+ */
 public final class FilesDismissResponse extends JsonView {
 
   public FilesDismissResponse(JsonNode json) {
@@ -18,7 +21,7 @@ public final class FilesDismissResponse extends JsonView {
     return listOf(field("members"), Dismissal::new);
   }
 
-  /** The outcome on one member that has conflict copies. */
+  /** The outcome of clearing the warning on one member that has conflict copies. */
   public static final class Dismissal extends JsonView {
     private static final String ERROR = "error";
 

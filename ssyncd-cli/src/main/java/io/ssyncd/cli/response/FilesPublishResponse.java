@@ -26,7 +26,7 @@ public final class FilesPublishResponse extends JsonView {
     return field("base").asLong();
   }
 
-  /** Returns the reason for a refusal or rollback. */
+  /** Returns why the new version was refused or rolled back, or an empty string. */
   public String why() {
     return string("why", "");
   }

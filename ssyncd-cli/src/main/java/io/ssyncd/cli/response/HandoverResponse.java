@@ -23,7 +23,9 @@ public final class HandoverResponse extends JsonView {
     return json().hasNonNull(FORCED);
   }
 
-  /** Returns the objection that {@code --force} overrode. */
+  /**
+   * Returns the reason for which the daemon would have refused the command without {@code --force}.
+   */
   public String forced() {
     return string(FORCED);
   }
@@ -33,7 +35,10 @@ public final class HandoverResponse extends JsonView {
     return field("pid").asLong();
   }
 
-  /** Returns how much longer than usual the exit may take. */
+  /**
+   * Returns how many seconds the caller should add to its usual timeout when it waits for the
+   * daemon to exit.
+   */
   public long delaySeconds() {
     return field("delaySeconds").asLong();
   }

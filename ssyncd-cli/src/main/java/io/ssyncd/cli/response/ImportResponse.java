@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 
-/** The progress or the final result of {@code import}. */
+/**
+ * The progress or the result of {@code ssyncdctl import}, which copies records from a legacy C++
+ * ssyncd master.
+ */
 public final class ImportResponse extends JsonView {
 
   public ImportResponse(JsonNode json) {
@@ -48,7 +51,7 @@ public final class ImportResponse extends JsonView {
     return new KindCounts(field(kind));
   }
 
-  /** What became of the messages of one record kind. */
+  /** Counts the legacy master's messages for one record kind by their outcome. */
   public static final class KindCounts extends JsonView {
 
     KindCounts(JsonNode json) {
@@ -71,12 +74,14 @@ public final class ImportResponse extends JsonView {
       return field("unchanged").asLong();
     }
 
-    /** Returns how many refreshes were skipped. */
+    /**
+     * Returns how many messages were skipped because they only refreshed a record's last-used time.
+     */
     public long thinned() {
       return field("thinned").asLong();
     }
 
-    /** Returns how many messages were outdated. */
+    /** Returns how many messages were ignored because the cluster already had a newer record. */
     public long older() {
       return field("older").asLong();
     }
@@ -85,17 +90,17 @@ public final class ImportResponse extends JsonView {
       return field("expired").asLong();
     }
 
-    /** Returns how many deletions were applied. */
+    /** Returns how many of the legacy master's deletions were applied. */
     public long removed() {
       return field("removed").asLong();
     }
 
-    /** Returns how many deletions are pending. */
+    /** Returns how many of the legacy master's deletions are still pending. */
     public long held() {
       return field("held").asLong();
     }
 
-    /** Returns how many deletions were not applied. */
+    /** Returns how many of the legacy master's deletions were not applied. */
     public long kept() {
       return field("kept").asLong();
     }

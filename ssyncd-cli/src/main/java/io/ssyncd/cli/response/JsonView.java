@@ -23,17 +23,20 @@ abstract class JsonView {
     return json;
   }
 
-  /** Returns a missing node if the field does not exist. */
+  /** Returns the named JSON field, or Jackson's {@code MissingNode} if the field does not exist. */
   final JsonNode field(String name) {
     return json.path(name);
   }
 
-  /** Returns an empty string if the field is missing, and the word {@code null} if it is null. */
+  /**
+   * Returns the named field as text. A missing field gives an empty string, and a JSON null gives
+   * the string "null".
+   */
   final String string(String name) {
     return field(name).asText();
   }
 
-  /** Returns {@code fallback} if the field is missing or null. */
+  /** Returns the named field as text, or {@code fallback} if the field is missing or null. */
   final String string(String name, String fallback) {
     return field(name).asText(fallback);
   }

@@ -37,7 +37,10 @@ public final class MemberView extends JsonView {
     return field("witness").asBoolean();
   }
 
-  /** Returns false while the member is joining. The default is true. */
+  /**
+   * Returns whether the member votes in elections, which it does not while it is joining. Returns
+   * true if the field is missing.
+   */
   public boolean voter() {
     return field("voter").asBoolean(true);
   }
@@ -58,12 +61,15 @@ public final class MemberView extends JsonView {
     return optionalLong("lagMs");
   }
 
-  /** Returns the time since the last contact. */
+  /** Returns the milliseconds since the responding daemon last had contact with this member. */
   public OptionalLong lastContactMs() {
     return optionalLong("lastContactMs");
   }
 
-  /** Returns false for a 1.0.0 daemon, which does not report readiness. */
+  /**
+   * Returns whether the response includes the member's failover readiness. A daemon of release
+   * 1.0.0 does not report it.
+   */
   public boolean hasReadiness() {
     return json().has(READINESS);
   }
@@ -78,7 +84,9 @@ public final class MemberView extends JsonView {
     return offset.isNumber() ? OptionalDouble.of(offset.asDouble()) : OptionalDouble.empty();
   }
 
-  /** Whether a member could take over. */
+  /**
+   * A member's report of whether it could take over after a failover without delay or data loss.
+   */
   public static final class Readiness extends JsonView {
 
     Readiness(JsonNode json) {
@@ -99,7 +107,7 @@ public final class MemberView extends JsonView {
     }
   }
 
-  /** The readiness of one part of a member, such as a farm or a file set. */
+  /** The failover readiness of one component of a member, such as a farm or a file set. */
   public static final class Subject extends JsonView {
 
     Subject(JsonNode json) {
@@ -114,12 +122,15 @@ public final class MemberView extends JsonView {
       return string("reason");
     }
 
-    /** Returns whether the operator configured this limitation. */
+    /** Returns whether the operator's configuration deliberately causes this readiness problem. */
     public boolean deliberate() {
       return field("deliberate").asBoolean();
     }
 
-    /** Returns the cost of a failover. The default is {@code none}. */
+    /**
+     * Returns how this component would affect a failover, such as {@code delay} or {@code outage}.
+     * The default is {@code none}.
+     */
     public String impact() {
       return string("impact", "none");
     }

@@ -22,12 +22,16 @@ public final class PurgeResponse extends JsonView {
     return new Erasure(field("members"));
   }
 
-  /** Returns the local tables from which the records could not be removed. */
+  /**
+   * Returns the local kernel tables and maps from which the purged records could not be removed.
+   */
   public List<String> stays() {
     return strings("stays");
   }
 
-  /** The names of the members, by their progress in erasing the records from disk. */
+  /**
+   * The names of the members, grouped by their progress in erasing the purged records from disk.
+   */
   public static final class Erasure extends JsonView {
 
     Erasure(JsonNode json) {

@@ -4,9 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * A record of any kind. The fields that are present tell the kind: a session has a listener, an
- * xt_recent entry has timestamps, and other kinds have a text. Keys and backend addresses are
- * bytes, one ISO-8859-1 character each.
+ * A replicated record in a JSON response. The fields that are present identify its kind: a Pound
+ * session has a listener, an xt_recent entry has packet timestamps, and other kinds have a
+ * preformatted text. Keys and backend addresses are raw bytes, encoded as one ISO-8859-1 character
+ * each.
  */
 public class RecordView extends ScopeView {
   private static final String KEY = "key";
@@ -25,7 +26,10 @@ public class RecordView extends ScopeView {
     super(json);
   }
 
-  /** Returns whether the record has a key, even a hidden one. */
+  /**
+   * Returns whether the record has a session key, even if the key is secret and was omitted from
+   * the response.
+   */
   public boolean hasKey() {
     return json().has(KEY);
   }
@@ -46,7 +50,7 @@ public class RecordView extends ScopeView {
     return json().hasNonNull(NAME);
   }
 
-  /** Returns the alias that stands for a secret key. */
+  /** Returns the alias that is shown in place of a secret session key. */
   public String name() {
     return string(NAME);
   }
@@ -132,7 +136,7 @@ public class RecordView extends ScopeView {
     return json().has(STAMPS_MS);
   }
 
-  /** Returns the times of an entry's packets, in milliseconds since 1970. */
+  /** Returns the packet timestamps of an xt_recent entry, in milliseconds since 1970. */
   public List<Long> stampsMs() {
     return longs(STAMPS_MS);
   }
@@ -149,7 +153,7 @@ public class RecordView extends ScopeView {
     return json().has(TEXT);
   }
 
-  /** Returns the value as the record kind describes it. */
+  /** Returns the record's value as text that the daemon has formatted for display. */
   public String text() {
     return string(TEXT);
   }

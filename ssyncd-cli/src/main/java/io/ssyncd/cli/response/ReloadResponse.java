@@ -10,7 +10,7 @@ public final class ReloadResponse extends JsonView {
     super(json);
   }
 
-  /** Returns the keys whose new values are in effect. */
+  /** Returns the configuration keys whose new values are in effect. */
   public List<String> changed() {
     return strings("taken");
   }

@@ -2,7 +2,10 @@ package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** An object that refers to one farm, table or map. */
+/**
+ * A JSON object in a daemon response that refers to one Pound farm, xt_recent table or nftables
+ * map.
+ */
 public class ScopeView extends JsonView {
   private static final String SCOPE = "scope";
 

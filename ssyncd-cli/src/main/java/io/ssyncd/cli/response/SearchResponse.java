@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * The response to {@code find} or {@code history}. Other searches share only {@link
- * #secretsSkipped}.
+ * The daemon's response to {@code ssyncdctl find} or {@code history}. For responses to {@code
+ * purge} and {@code watch}, only {@link #secretsSkipped} is meaningful.
  */
 public final class SearchResponse extends JsonView {
 
@@ -51,25 +51,28 @@ public final class SearchResponse extends JsonView {
     }
   }
 
-  /** A record that {@code find} found. */
+  /** A record that matches the search term of {@code ssyncdctl find}. */
   public static final class Match extends RecordView {
 
     Match(JsonNode json) {
       super(json);
     }
 
-    /** Returns the entry that made the assignment. */
+    /** Returns the Raft log entry that assigned the client to its current backend. */
     public LogPosition since() {
       return new LogPosition(field("since"));
     }
 
-    /** Returns the entry that last updated the record. */
+    /** Returns the Raft log entry that last updated the record. */
     public LogPosition latest() {
       return new LogPosition(field("latest"));
     }
   }
 
-  /** A log entry. It has no index if it precedes the oldest entry in the log. */
+  /**
+   * The index and time of a Raft log entry. The index is missing if the entry has already been
+   * compacted away.
+   */
   public static final class LogPosition extends JsonView {
     private static final String INDEX = "index";
 
@@ -89,7 +92,10 @@ public final class SearchResponse extends JsonView {
       return timestamp("at");
     }
 
-    /** Returns false if an earlier, compacted entry may have made the same assignment. */
+    /**
+     * Returns whether this is certainly the log entry that first assigned the client to its
+     * backend. False means that an earlier, compacted entry may have done so.
+     */
     public boolean certain() {
       return field("certain").asBoolean();
     }

@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.OptionalLong;
 
-/** The ingest of one farm, or of the tables or maps of one kind, on the responding member. */
+/**
+ * The status of reading local changes into the Raft log on the responding member, for one Pound
+ * farm, all xt_recent tables or all nftables maps.
+ */
 public final class SourceView extends ScopeView {
   private static final String CONNECTED = "connected";
 
@@ -32,12 +35,15 @@ public final class SourceView extends ScopeView {
     return optionalLong("events");
   }
 
-  /** Returns how many sessions predate the promotion and are not replicated. */
+  /**
+   * Returns how many local sessions already existed when this member became leader and are not
+   * replicated.
+   */
   public long notAdopted() {
     return field("notAdopted").asLong();
   }
 
-  /** Returns a placeholder for a farm, table or map that this member does not ingest. */
+  /** Returns an empty view, for a farm, table or map from which this member reads no changes. */
   public static SourceView absent() {
     return new SourceView(MissingNode.getInstance());
   }

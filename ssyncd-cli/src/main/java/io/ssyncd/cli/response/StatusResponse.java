@@ -62,7 +62,8 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the sink of the source at {@code index}. If there is none, all its fields are missing.
+   * Returns the write status for the same farm, tables or maps as the element at {@code index} in
+   * {@link #sources}. Returns an empty view if there is none.
    */
   public Sink sinkAt(int index) {
     return new Sink(field(SINKS).path(index));
@@ -89,7 +90,10 @@ public final class StatusResponse extends ClusterView {
       super(json);
     }
 
-    /** Returns where the VIP is, such as {@code here}. The default is {@code unwatched}. */
+    /**
+     * Returns the location of the virtual IP address, such as {@code here} for this host. The
+     * default is {@code unwatched}, which means that the daemon monitors no VIP.
+     */
     public String vip() {
       return string("vip", "unwatched");
     }
@@ -98,7 +102,7 @@ public final class StatusResponse extends ClusterView {
       return field(TRACK).isNumber();
     }
 
-    /** Returns the value of the track file. */
+    /** Returns the number in the track file, which keepalived adds to its VRRP priority. */
     public int track() {
       return field(TRACK).asInt();
     }
@@ -113,7 +117,7 @@ public final class StatusResponse extends ClusterView {
     }
   }
 
-  /** The writes to a local Pound or to the kernel. */
+  /** The status of writing replicated records into the local Pound or kernel. */
   public static final class Sink extends ScopeView {
     private static final String LAST_ERROR = "lastError";
 
@@ -151,7 +155,10 @@ public final class StatusResponse extends ClusterView {
     }
   }
 
-  /** The standby sync of one farm, or of the tables or maps of one kind. */
+  /**
+   * The status of a follower's continuous writes into its local Pound or kernel, for one farm, all
+   * xt_recent tables or all nftables maps.
+   */
   public static final class StandbySync extends ScopeView {
     private static final String PAUSED = "paused";
 

@@ -3,7 +3,10 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Map;
 
-/** The result of {@code support}, which the command builds without the daemon. */
+/**
+ * The result of {@code ssyncdctl support}, which creates an archive for a bug report. The command
+ * builds this JSON document itself, without the daemon.
+ */
 public final class SupportResult extends JsonView {
 
   public SupportResult(JsonNode json) {
@@ -14,7 +17,7 @@ public final class SupportResult extends JsonView {
     return string("file");
   }
 
-  /** Returns the reason for each part that could not be collected. */
+  /** Returns the error message for each archive entry that could not be collected. */
   public Map<String, String> missing() {
     return stringMap("missing");
   }

@@ -30,7 +30,7 @@ public final class TopResponse extends ClusterView {
     return listOf(field("backends"), BackendCount::new);
   }
 
-  /** Returns how many backends the daemon omitted. */
+  /** Returns how many backends the daemon omitted from the response. */
   public long moreBackends() {
     return field("moreBackends").asLong();
   }
@@ -84,7 +84,7 @@ public final class TopResponse extends ClusterView {
       return json().hasNonNull(INGESTING_MS);
     }
 
-    /** Returns how long the new leader took to begin ingesting. */
+    /** Returns how many milliseconds the new leader took to begin replicating its local changes. */
     public long ingestingMs() {
       return field(INGESTING_MS).asLong();
     }

@@ -14,12 +14,18 @@ public final class WarningView extends JsonView {
     return string("code");
   }
 
-  /** Returns the warning. A warning from a 1.0.0 daemon has no fields. */
+  /**
+   * Converts this view to a warning. A warning from a daemon of release 1.0.0 has only a code and a
+   * text, and no structured fields.
+   */
   public Warning toWarning() {
     return new Warning(code(), string("text"), stringMap("fields"));
   }
 
-  /** Returns the daemon's advice, or {@code fallback} because a 1.0.0 daemon sends none. */
+  /**
+   * Returns the daemon's advice on how to resolve the warning, or {@code fallback} if there is
+   * none, as with release 1.0.0.
+   */
   public String adviceOr(String fallback) {
     return string("advice", fallback);
   }

@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 
-/** The response to {@code write}. */
+/**
+ * The daemon's response to {@code ssyncdctl write}, which restores replicated records into the
+ * local Pound and kernel.
+ */
 public final class WriteResponse extends JsonView {
 
   public WriteResponse(JsonNode json) {

@@ -23,13 +23,22 @@ import java.util.stream.Collectors;
  * progress go to standard error.
  */
 public final class CliContext {
-  /** The longest silence of the daemon, which itself waits for the cluster for at most 10 s. */
+  /**
+   * How long to wait for the next data from the daemon. The daemon itself waits at most 10 s for
+   * the cluster.
+   */
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  /** A write of one farm or table takes up to five minutes, and many writes may be queued. */
+  /**
+   * The timeout for long-running requests. Writing one farm or table can take five minutes, and
+   * many writes may be queued.
+   */
   private static final Duration LONG_TIMEOUT = Duration.ofHours(1);
 
-  /** The root command, which owns the global options. */
+  /**
+   * Implemented by the root command, which parses the global options and supplies the context to
+   * its subcommands.
+   */
   public interface Provider {
     /** Returns the context. It is valid only after the command line has been parsed. */
     CliContext context();
@@ -66,7 +75,9 @@ public final class CliContext {
     return format == Format.JSON;
   }
 
-  /** Returns whether a person reads the output, rather than a script that compares it. */
+  /**
+   * Returns whether the output is text on a terminal, which a person rather than a script reads.
+   */
   public boolean isInteractive() {
     return terminal.out() && !isJson();
   }
@@ -75,7 +86,10 @@ public final class CliContext {
     return err;
   }
 
-  /** Returns a request without arguments. The caller adds those that the verb needs. */
+  /**
+   * Returns a control socket request for the named command. The caller adds the command's
+   * arguments.
+   */
   public static ObjectNode newRequest(String verb) {
     return JsonNodeFactory.instance.objectNode().put("verb", verb);
   }
@@ -92,7 +106,8 @@ public final class CliContext {
   }
 
   /**
-   * Sends a request during which the daemon may be silent for a long time.
+   * Sends a request with a long timeout, and shows a progress line on the terminal until the
+   * response arrives.
    *
    * @param activity the label of the progress line
    */
@@ -166,14 +181,17 @@ public final class CliContext {
     printBytes(text.getBytes(StandardCharsets.UTF_8));
   }
 
-  /** Prints like the legacy tool, which adds a newline to every non-empty response. */
+  /** Prints like the legacy C++ ssyncdctl, which adds a newline to every non-empty response. */
   public void printLegacy(String text) {
     if (!text.isEmpty()) {
       printLatin1(text + "\n");
     }
   }
 
-  /** Prints the legacy tool's wording for scripts, or the plain wording for people. */
+  /**
+   * Prints {@code terminalText} on a terminal. Otherwise prints the wording of the legacy C++
+   * ssyncdctl, which existing scripts expect.
+   */
   public void printLegacyOrPlain(String legacy, String terminalText) {
     if (isInteractive()) {
       printUtf8(terminalText + "\n");

@@ -10,7 +10,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Implements {@code ssyncdctl data drop}, which destroys a preserved copy of a dataset. */
+/**
+ * Implements {@code ssyncdctl data drop}, which destroys a copy of a dataset that ssyncd preserved
+ * because it may contain unreplicated changes.
+ */
 @Command(
     name = "drop",
     description = {

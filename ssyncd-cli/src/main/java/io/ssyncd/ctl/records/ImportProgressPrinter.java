@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ImportProgressPrinter implements ControlClient.ItemListener, AutoCloseable {
   /**
-   * How long the shutdown hook waits for the final report before printing the last progress report
-   * instead.
+   * How long the shutdown hook waits for the daemon's final import report before it prints the last
+   * progress report instead.
    */
   private static final Duration FINAL_REPORT_TIMEOUT = Duration.ofSeconds(10);
 

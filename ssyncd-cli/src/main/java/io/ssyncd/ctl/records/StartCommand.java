@@ -55,8 +55,8 @@ public final class StartCommand extends BaseCommand {
   }
 
   /**
-   * Sends the request. If the daemon refuses a farm, also prints the legacy C++ tool's error line
-   * for scripts.
+   * Sends the start request. If the daemon refuses to replicate the farm, also prints the error
+   * line of the legacy C++ ssyncdctl, which existing scripts expect.
    */
   private DaemonResponse sendStartRequest(CliContext context) throws ControlException {
     try {

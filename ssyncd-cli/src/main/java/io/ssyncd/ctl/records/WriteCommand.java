@@ -77,8 +77,8 @@ public final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (kindOrAll.equals(RecordKindArgument.OrAll.ALL)) {
-      // Daemons of every release support these two kinds. The "all" flag makes newer daemons
-      // include their other kinds.
+      // Name http and recent explicitly, because daemons of every release support them. The "all"
+      // flag makes newer daemons add their other record kinds.
       kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);
     } else {

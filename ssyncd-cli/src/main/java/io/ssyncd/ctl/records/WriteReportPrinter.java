@@ -22,7 +22,10 @@ import java.util.Set;
  * compare them. Those lines are omitted on a terminal and for a dry run.
  */
 final class WriteReportPrinter {
-  /** An age above this threshold means that the timestamp was never recorded. */
+  /**
+   * An age above this threshold is printed as unknown, because such an age results from a timestamp
+   * that was never recorded.
+   */
   private static final Duration UNKNOWN_AGE_THRESHOLD = Duration.ofDays(3650);
 
   private WriteReportPrinter() {}
@@ -81,8 +84,8 @@ final class WriteReportPrinter {
   }
 
   /**
-   * Returns whether an error affects the record kind. An error that names no kind affects all
-   * kinds; a 1.0.0 daemon never names the kind.
+   * Returns whether the report contains an error for the record kind. An error without a kind
+   * counts for all kinds. A daemon of release 1.0.0 reports all errors without a kind.
    */
   private static boolean hasError(WriteResponse report, String kind) {
     long attributed = 0;

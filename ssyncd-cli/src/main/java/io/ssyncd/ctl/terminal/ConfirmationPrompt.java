@@ -17,10 +17,12 @@ public final class ConfirmationPrompt {
   private ConfirmationPrompt() {}
 
   /**
-   * Whether to go on.
+   * Prompts the operator and returns whether the command should proceed. Returns true without a
+   * prompt if standard input is not a terminal.
    *
-   * @param question in words, without the choice
-   * @param to where the question goes: beside the answer, which may be read by a program
+   * @param question the prompt, without the "[y/N]" suffix
+   * @param to the stream for the prompt, normally standard error, because a program may read
+   *     standard output
    */
   public static boolean confirm(String question, PrintStream to) {
     if (!Terminal.current().in()) {

@@ -9,10 +9,9 @@ import java.util.List;
  */
 public final class TextGrid {
   /**
-   * A column.
+   * The layout of one table column.
    *
-   * @param heading its heading
-   * @param width in columns of the terminal
+   * @param width the width in terminal character cells
    */
   public record Column(String heading, int width, Alignment alignment) {}
 

@@ -48,8 +48,8 @@ public final class FeedsText {
   }
 
   /**
-   * One farm, table or map. {@code source} and {@code sink} are missing nodes if this member has no
-   * local status for it.
+   * The table row for one farm, table or map. {@code source} and {@code sink} give the status of
+   * reading and writing its records locally, and are empty views if this member has no such status.
    */
   private record Row(String name, long records, SourceView source, Sink sink) {
     boolean hasProblem() {
@@ -123,14 +123,17 @@ public final class FeedsText {
     return grid;
   }
 
-  /** Returns whether a source covers all tables or maps of its kind. */
+  /**
+   * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
+   * than for a single farm, table or map.
+   */
   static boolean coversAll(ScopeView source) {
     return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
   }
 
   /**
    * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
-   * a source that covers a whole record kind.
+   * an entry that stands for all tables or maps.
    */
   static String label(ScopeView source) {
     String kind = source.kind();
@@ -161,8 +164,8 @@ public final class FeedsText {
       String kind = source.kind();
       String name = ReplicationRates.kindAndScopeLabel(source);
       Long records = held.remove(name);
-      // One source can cover all tables or maps of its kind. A farm may have the same special name,
-      // so the kind is checked too.
+      // One status entry can stand for all xt_recent tables or all nftables maps. Its row then
+      // shows their total record count.
       boolean all = coversAll(source);
       rows.add(
           new Row(

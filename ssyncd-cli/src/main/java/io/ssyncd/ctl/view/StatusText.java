@@ -24,7 +24,10 @@ import java.util.OptionalLong;
  * details.
  */
 public final class StatusText {
-  /** The track file value that ssyncd writes to force keepalived into the FAULT state. */
+  /**
+   * The value that ssyncd writes to keepalived's track file to force keepalived into the FAULT
+   * state.
+   */
   private static final int TRACK_FAULT = -254;
 
   private static final int ADDRESS_WIDTH = 30;
@@ -41,7 +44,7 @@ public final class StatusText {
   }
 
   /**
-   * Renders the daemon's response.
+   * Formats the daemon's response to {@code ssyncdctl status} as text.
    *
    * @param maxRows the maximum number of rows in a table
    */

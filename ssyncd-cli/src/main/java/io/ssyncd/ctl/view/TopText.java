@@ -124,7 +124,10 @@ public final class TopText {
     out.append(grid);
   }
 
-  /** A row of the table of farms, tables and maps. The source may be absent. */
+  /**
+   * A row of the table of farms, tables and maps. {@code source} is the status of reading local
+   * changes, and is an empty view if this member has no such status.
+   */
   private record Row(ScopeView scope, long records, SourceView source) {}
 
   private List<Row> feedsSortedByRecordCount() {

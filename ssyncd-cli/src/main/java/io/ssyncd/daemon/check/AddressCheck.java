@@ -24,7 +24,10 @@ final class AddressCheck {
   private final LogConfig log;
   private final Map<String, HostLookup.Result> resolved = new TreeMap<>();
 
-  /** Resolves all members in parallel. Blocks for at most {@link HostLookup#TIMEOUT}. */
+  /**
+   * Resolves the host names of all members in parallel. Blocks for at most {@link
+   * HostLookup#TIMEOUT}.
+   */
   AddressCheck(LogConfig log) {
     this.log = log;
     Map<String, HostLookup> lookups = new TreeMap<>();
@@ -40,8 +43,8 @@ final class AddressCheck {
   }
 
   /**
-   * Returns whether the lookup result suggests a multi-host cluster. Loopback addresses, the
-   * wildcard address and timed-out lookups do not.
+   * Returns whether a member's DNS lookup result suggests that the cluster spans several hosts.
+   * Loopback addresses, the wildcard address and timed-out lookups do not.
    */
   private static boolean isNetworkAddress(HostLookup.Result result) {
     return result

@@ -16,14 +16,17 @@ public final class SetupCheck {
   private final LogConfig log;
   private final AddressCheck addresses;
 
-  /** Resolves the members' names, which blocks for up to two seconds. */
+  /** Creates the check and resolves the members' host names, which blocks for up to two seconds. */
   public SetupCheck(Settings settings) {
     this.settings = settings;
     this.log = settings.node().log();
     this.addresses = new AddressCheck(log);
   }
 
-  /** Returns the problems, and a {@code not-checked} warning for each check that could not run. */
+  /**
+   * Returns a warning for each setting that cannot work on this host, and a {@code not-checked}
+   * warning for each check that could not run.
+   */
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>(addresses.warnings());
     for (EndpointFactory kind : settings.kinds()) {

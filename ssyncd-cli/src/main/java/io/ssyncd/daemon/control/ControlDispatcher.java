@@ -91,8 +91,8 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
   }
 
   /**
-   * Creates a dispatcher for pair mode, in which some commands behave as they did in the legacy C++
-   * ssyncd.
+   * Creates a dispatcher for pair mode (two members without a configuration file), in which some
+   * commands behave as they did in the legacy C++ ssyncd.
    */
   public static ControlDispatcher forPairMode(SyncNode node, Runnable quit) {
     ControlDispatcher verbs = new ControlDispatcher(node, quit);

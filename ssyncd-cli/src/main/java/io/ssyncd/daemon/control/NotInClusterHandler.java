@@ -26,6 +26,8 @@ public final class NotInClusterHandler implements ControlRequestDispatcher {
   private final Instant since = Instant.now();
 
   /**
+   * Creates the handler.
+   *
    * @param cluster the cluster name, or null if not yet known
    * @param warningCode the code of the warning that {@code status} reports
    * @param waitReason supplies a message that describes what the daemon is waiting for

@@ -14,8 +14,8 @@ import java.util.Map;
 /** Provides the daemon's control commands, metrics, status and warnings for datasets. */
 final class DatasetServicePart implements OptionalService {
   /**
-   * Allows one minute for the successor's replica to catch up before leadership moves, and one
-   * minute for the dataset to become writable on the successor.
+   * The extra time that datasets may add to a leadership transfer: one minute for the next leader's
+   * replica to catch up, and one minute for the dataset to become writable on that member.
    */
   private static final Duration HANDOVER_DELAY = Duration.ofMinutes(2);
 
@@ -23,6 +23,8 @@ final class DatasetServicePart implements OptionalService {
   private final boolean hasDatasets;
 
   /**
+   * Creates the service.
+   *
    * @param sets the datasets, which must not be queried before the node has started and are closed
    *     with this object
    * @param hasDatasets whether at least one dataset is configured

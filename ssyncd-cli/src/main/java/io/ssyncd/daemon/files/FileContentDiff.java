@@ -40,10 +40,10 @@ final class FileContentDiff {
   private int chars;
 
   /**
-   * Prepares a comparison between a baseline manifest and this host's current files.
+   * Prepares a comparison between a baseline file list and this host's current files.
    *
-   * @param requiredReadBits the mode bits of which a file needs at least one for its contents to be
-   *     shown; 0 shows all files
+   * @param requiredReadBits the read permission bits that apply to the client; a file's contents
+   *     are shown only if the file grants at least one of them; 0 shows all files
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
@@ -87,8 +87,8 @@ final class FileContentDiff {
     } catch (CharacterCodingException e) {
       file.put("hidden", "binary");
     } catch (IOException e) {
-      // Another member's unpublished edits exist only on that member, so their contents cannot be
-      // read here.
+      // The contents are unavailable on this host, typically because they are another member's
+      // unpublished edits.
       log.debug(
           "File set {}: cannot read the contents of {} for ssyncdctl files diff.",
           set.name(),

@@ -15,18 +15,23 @@ import java.util.Set;
  * its parent directories.
  */
 final class FileReadPermissions {
-  /** The mode bits for read permission of the group and, below, of other users. */
+  /**
+   * The file mode bit that grants read permission to the group. The next constant is the same bit
+   * for other users.
+   */
   static final int GROUP = 040;
 
   static final int OTHERS = 04;
 
   /**
-   * For each directory, the group and other read bits that remain effective given the search
-   * permissions along its path.
+   * Maps each directory to the group and other read bits that can take effect inside it. A bit is
+   * cleared if that class of user cannot enter the directory or one of its ancestors.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 
   /**
+   * Computes the effective permissions of all directories in a file set.
+   *
    * @param root the file set's directory on this host
    */
   FileReadPermissions(Path root, Manifest tree) {

@@ -67,8 +67,8 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.of(before, live);
-    // For a file that this member cannot publish, the manifest keeps the last published state, so
-    // the comparison alone would miss the difference.
+    // Also report local files that this member cannot replicate. The manifest lists their last
+    // published state, so comparing manifests would miss their changes.
     List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =

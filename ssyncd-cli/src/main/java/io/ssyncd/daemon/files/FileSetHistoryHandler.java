@@ -47,8 +47,8 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
   }
 
   /**
-   * Returns the versions in which the path differs from their base version. Dropped versions are
-   * omitted, because they were never installed.
+   * Returns the versions that changed the given path relative to their predecessor. Refused and
+   * dry-run versions are omitted, because they were never installed.
    */
   private List<FileSetVersion> versionsChangingPath(
       String name, String path, List<FileSetVersion> all, ControlResponse reply)
@@ -71,8 +71,8 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
         .filter(
             version -> {
               Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // The base of the oldest retained version is unknown, so that version is listed if it
-              // contains the path.
+              // The predecessor of the oldest retained version is no longer stored, so that version
+              // is listed if it contains the path.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
               return TreeDiff.differ(before.orElse(null), now.orElse(null));
             })

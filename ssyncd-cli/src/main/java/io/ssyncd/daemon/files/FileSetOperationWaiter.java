@@ -57,8 +57,8 @@ final class FileSetOperationWaiter {
       throw misuse;
     }
     if (cause instanceof IOException failed) {
-      // The I/O error comes from a disk or another member, so it must not be mistaken for a client
-      // disconnect.
+      // Convert the I/O error, which comes from a disk or another member, because callers treat an
+      // IOException as a client disconnect.
       throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
     }
     return new IllegalStateException("a file set command failed unexpectedly", cause);

@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
  * all members.
  */
 final class FileSetPublishHandlers {
-  /** The note on a version is limited in size because the note is stored in the Raft log. */
+  /**
+   * The maximum size of the operator's comment on a file set version. The size is limited because
+   * the comment is stored in the Raft log.
+   */
   private static final int MAX_NOTE_BYTES = 200;
 
   private final FileSets sets;

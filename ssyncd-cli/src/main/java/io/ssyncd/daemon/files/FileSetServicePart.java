@@ -21,6 +21,8 @@ public final class FileSetServicePart implements OptionalService {
   private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
 
   /**
+   * Creates the service.
+   *
    * @param sets the file sets, which must not be queried before the node has started and are closed
    *     with this object
    */

@@ -26,6 +26,8 @@ final class SystemdSandboxCheck {
   private final Predicate<Path> readOnly;
 
   /**
+   * Creates the check.
+   *
    * @param capabilities the capability bounding set of this process and its children
    * @param readOnly tests whether a directory is read-only for this process
    */
@@ -56,8 +58,9 @@ final class SystemdSandboxCheck {
   }
 
   /**
-   * Uses access(2), because {@link java.nio.file.FileStore} describes the disk's first mount rather
-   * than the systemd unit's bind mount. A missing directory is reported elsewhere.
+   * Returns whether an existing directory is read-only for this process. Uses access(2), because
+   * {@link java.nio.file.FileStore} describes the disk's first mount rather than the systemd unit's
+   * bind mount. Returns false for a missing directory, which another check reports.
    */
   private static boolean isReadOnly(Path directory) {
     return Files.isDirectory(directory) && !Files.isWritable(directory);

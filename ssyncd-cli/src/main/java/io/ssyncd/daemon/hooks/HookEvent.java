@@ -27,7 +27,7 @@ public enum HookEvent {
   QUORUM_LOST,
   /** This member has reached a quorum, for the first time or after a loss. */
   QUORUM_BACK,
-  /** Matches every state change and every quorum change. */
+  /** The catch-all hook, which runs on every change of the member's state or of the quorum. */
   ANY,
   /**
    * A dataset became writable on this member, so the applications that write to the dataset may

@@ -78,6 +78,8 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   }
 
   /**
+   * Creates the runner without starting its thread.
+   *
    * @param node this member's name
    * @param cluster the cluster's name
    */
@@ -120,9 +122,9 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   }
 
   /**
-   * Queues the {@code data-live} hook for a dataset that became writable. Does nothing if this
-   * member is no longer the leader: after the {@code draining} hook, nothing would stop the
-   * applications that {@code data-live} starts.
+   * Queues the {@code data-live} hook, which starts the applications that use a dataset that has
+   * become writable. Does nothing if this member is no longer the leader, because the {@code
+   * draining} hook that stops those applications has already been triggered.
    */
   public void onDatasetLive(String set) {
     lock.lock();

@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class ImportHandler implements ControlHandler {
   /**
-   * The accepted range of the Linux timer frequency (HZ), which converts xt_recent timestamps from
-   * jiffies.
+   * The lowest accepted kernel timer frequency (HZ) of the legacy master. The import uses that
+   * frequency to convert xt_recent timestamps from jiffies.
    */
   private static final int MIN_HZ = 24;
 
@@ -133,8 +133,8 @@ public final class ImportHandler implements ControlHandler {
   }
 
   /**
-   * Runs the import and releases the permit before the result is sent, so that the client can start
-   * another import immediately.
+   * Runs the import, then releases the semaphore that allows only one import at a time. The release
+   * precedes the response, so that the client can start another import immediately.
    */
   private ImportReport runAndReleasePermit(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException, ImportOverException, MasterAbsentException {

@@ -7,7 +7,7 @@ import io.ssyncd.source.pair.DumpEnd;
 import io.ssyncd.source.pair.ImportReport;
 import java.util.Locale;
 
-/** Formats the progress of an import from a legacy master as JSON. */
+/** Formats as JSON the progress of a session import from the master of a legacy C++ ssyncd pair. */
 final class ImportJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 

@@ -15,7 +15,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** Exports Prometheus metrics for imports from a legacy master and for connected legacy backups. */
+/**
+ * Exports Prometheus metrics about peers that run the legacy C++ ssyncd: session imports from its
+ * master, and updates sent to its backups.
+ */
 public final class LegacyCollector implements MultiCollector {
   private final Supplier<Optional<ImportReport>> imports;
 

@@ -17,14 +17,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Executes a request of the legacy tool through the regular control handlers, and formats the
- * result exactly as the C++ daemon did, including its typos. The legacy protocol has no error
- * responses, so a failure produces the legacy error text or is only logged.
+ * Executes a request from the legacy C++ ssyncdctl through the regular control handlers, and
+ * formats the result exactly as the C++ daemon did, including its typos. The legacy protocol has no
+ * error responses, so a failure produces the C++ daemon's error text or is only logged.
  */
 public final class LegacyCommandTranslator {
   /**
    * The limit on the total size of all responses being built or sent. A response that exceeds the
-   * limit is truncated. The legacy tool accepts a response of this size.
+   * limit is truncated. The legacy C++ ssyncdctl accepts a response of this size.
    */
   static final int MAX_BYTES = 64 * 1024 * 1024;
 
@@ -45,8 +45,8 @@ public final class LegacyCommandTranslator {
   }
 
   /**
-   * A response to the legacy tool. The response counts towards the shared memory limit until it is
-   * closed.
+   * A response to the legacy C++ ssyncdctl. Until it is closed, the response counts towards the
+   * memory limit that all responses share.
    */
   interface LegacyResponse extends AutoCloseable {
     /**
@@ -182,7 +182,10 @@ public final class LegacyCommandTranslator {
       return result;
     }
 
-    /** Returns whether replication of this record kind was entirely stopped before the command. */
+    /**
+     * Returns whether replication of the command's record kind (Pound sessions or xt_recent
+     * entries) was entirely stopped before the command ran.
+     */
     boolean wasKindStopped() {
       return result.path("first").asBoolean();
     }

@@ -61,27 +61,30 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
     this.imports = new ImportHandler(node, this::importOptions);
   }
 
-  /** Returns the control socket handlers, by command name. */
+  /** Returns the handler for the control socket command {@code import}, indexed by command name. */
   public Map<String, ControlHandler> handlersByName() {
     return Map.of("import", imports);
   }
 
-  /** Returns the Prometheus collector for imports and legacy backups. */
+  /**
+   * Returns the Prometheus collector for the metrics about masters and backups that run the legacy
+   * C++ ssyncd.
+   */
   public LegacyCollector collector() {
     return new LegacyCollector(imports::latestReport, this::backupStats);
   }
 
   /**
-   * Sets the handler that executes the legacy tool's requests. Must be called before {@link
-   * #start}.
+   * Sets the dispatcher that executes requests from the legacy C++ ssyncdctl. Must be called before
+   * {@link #start}.
    */
   public void setRequestHandler(ControlRequestDispatcher requests) {
     requestHandler = requests;
   }
 
   /**
-   * Starts to serve legacy backups and the legacy tool, where configured. The node must already be
-   * running.
+   * Starts the configured listeners for backups that run the legacy C++ ssyncd and for the legacy
+   * ssyncdctl. The node must already be running.
    */
   public void start() {
     Settings.Legacy wanted = settings.legacy();

@@ -8,9 +8,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
 /**
- * A request of the legacy tool. The wire format is {@code ef ab | 07 | len u16 | command u8},
- * followed for some commands by {@code n u8, name[n]}. The length field is the size of the whole
- * request.
+ * A request from the legacy C++ ssyncdctl. The wire format is {@code ef ab | 07 | len u16 | command
+ * u8}, followed for some commands by {@code n u8, name[n]}. The length field is the size of the
+ * entire request.
  *
  * @param command the requested operation
  * @param name the farm or table name; empty if the command takes no name
@@ -22,7 +22,7 @@ record LegacyControlRequest(Command command, String name) {
   private static final int HEADER_BYTES = 6;
   private static final int LENGTH_OFFSET = 3;
 
-  /** What follows the header of a request. */
+  /** The kind of argument that follows the request header on the wire. */
   private enum Argument {
     NONE,
 
@@ -30,7 +30,7 @@ record LegacyControlRequest(Command command, String name) {
     NAME
   }
 
-  /** The legacy tool's commands, with their numbers in the wire protocol. */
+  /** The commands of the legacy C++ ssyncdctl, with their numbers in the wire protocol. */
   enum Command {
     START_HTTP(2, Argument.NAME),
     STOP_HTTP(3, Argument.NAME),

@@ -28,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the legacy tool's control socket, with one request and one response per connection. If the
- * socket path is occupied, creation is retried periodically. Thread-safe.
+ * Serves the control socket of the legacy C++ ssyncdctl, with one request and one response per
+ * connection. If the socket path is occupied, creation is retried periodically. Thread-safe.
  */
 final class LegacyControlSocket implements AutoCloseable {
   static final int MAX_CONNECTIONS = 16;

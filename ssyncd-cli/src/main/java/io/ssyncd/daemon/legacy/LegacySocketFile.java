@@ -13,13 +13,13 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 
 /**
- * A listening socket in a world-writable directory, because the legacy tool expects its socket in
- * {@code /tmp}. The socket is created with mode 0600 in a private directory and then hard-linked to
- * its path. Linking fails if anything exists at the path, even a symbolic link. Other users can
- * therefore never connect, and their files are never followed or replaced.
+ * A listening socket in a world-writable directory, because the legacy C++ ssyncdctl expects its
+ * socket in {@code /tmp}. The socket is created with mode 0600 in a private directory and then
+ * hard-linked to its path. Linking fails if anything exists at the path, even a symbolic link.
+ * Other users can therefore never connect, and their files are never followed or replaced.
  *
  * @param channel the listening channel
- * @param path the socket's final path
+ * @param path the socket's path
  * @param inode the socket's inode number, used to detect that the file was replaced
  */
 record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {

@@ -15,7 +15,10 @@ import java.util.stream.Stream;
 final class EndpointSpecificMetrics {
   private EndpointSpecificMetrics() {}
 
-  /** Adds the endpoint-specific metrics to the scrape, sorted by name. */
+  /**
+   * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
+   * Prometheus scrape, sorted by name.
+   */
   static void add(List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
     SortedMap<String, Figure> byName = new TreeMap<>();
     feeds.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));

@@ -8,7 +8,10 @@ import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** Exports the number of hook runs, by event and result. */
+/**
+ * Exports to Prometheus how often the operator's hook programs have run, by triggering event and
+ * result.
+ */
 public final class HooksCollector implements MultiCollector {
   private final Supplier<? extends Map<HookRunner.CounterKey, Long>> counts;
 

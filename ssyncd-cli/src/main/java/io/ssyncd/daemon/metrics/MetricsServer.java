@@ -23,8 +23,8 @@ import java.util.function.Supplier;
  */
 public final class MetricsServer implements AutoCloseable {
   /**
-   * Two threads more than the status page may use, so that stalled browsers cannot block Prometheus
-   * scrapes.
+   * The HTTP server has two more threads than the status page may occupy, so that stalled browsers
+   * cannot block Prometheus scrapes.
    */
   private static final int THREADS = StatusPage.MAX_CONCURRENT_REQUESTS + 2;
 
@@ -53,7 +53,8 @@ public final class MetricsServer implements AutoCloseable {
       MultiCollector... extraCollectors)
       throws IOException {
     if (listen.isUnresolved()) {
-      // An unresolved address is null, which would make the HTTP server listen on all interfaces.
+      // An unresolved host has a null InetAddress, which would make the HTTP server listen on all
+      // interfaces.
       throw new UnknownHostException("cannot resolve the host name " + listen.getHostString());
     }
     PrometheusRegistry registry = new PrometheusRegistry();

@@ -8,7 +8,10 @@ import io.ssyncd.node.ScopeReport;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Exports the state of the writes to Pound and the kernel, and the outcome of the latest write. */
+/**
+ * Exports metrics on the writing of replicated records to the local Pound and kernel: the current
+ * state, and the outcome of the latest write.
+ */
 final class SinkMetrics {
   private static final List<String> STATES =
       List.of("IDLE", "WRITING", "VERIFIED", "PARTIAL", "FAILED");

@@ -27,7 +27,10 @@ import org.slf4j.LoggerFactory;
  * path returns the HTML page.
  */
 public final class StatusPage implements HttpHandler, AutoCloseable {
-  /** Requests above this limit receive HTTP 503, and the browser retries. */
+  /**
+   * The number of HTTP requests that are handled at once. Further requests receive HTTP 503, and
+   * the browser retries.
+   */
   public static final int MAX_CONCURRENT_REQUESTS = 8;
 
   private static final Logger log = LoggerFactory.getLogger(StatusPage.class);

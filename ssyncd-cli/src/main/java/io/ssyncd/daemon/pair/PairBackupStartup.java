@@ -39,8 +39,8 @@ final class PairBackupStartup {
    */
   Optional<Settings> resumeWithExistingData() throws PairStartupException {
     if (node.identity().isEmpty()) {
-      // Saving the options now marks the data directory as pair mode while the backup waits to
-      // join.
+      // Save the options before joining, because the saved file marks the data directory as
+      // belonging to pair mode.
       node.savedOptions().write(node.options().dataDir());
       return Optional.empty();
     }
@@ -135,8 +135,8 @@ final class PairBackupStartup {
   }
 
   /**
-   * Logs the reason if it has changed. The text is escaped, because the process at the master's
-   * address is untrusted.
+   * Logs why the join request failed, if the reason has changed. The text is escaped, because the
+   * process at the master's address is untrusted.
    */
   private void recordJoinFailure(String reason) {
     String word = TerminalEscaper.escape(reason);

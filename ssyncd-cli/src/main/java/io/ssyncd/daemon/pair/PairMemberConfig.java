@@ -236,7 +236,10 @@ record PairMemberConfig(
     return settings(cluster, name, members, /* forceNewCluster= */ false);
   }
 
-  /** Returns the settings for a new cluster of one member, which keeps any data that it has. */
+  /**
+   * Returns the settings for starting a new single-member cluster. Existing data in the data
+   * directory is kept.
+   */
   Settings masterSettings(String cluster, String name) throws PairStartupException {
     return settings(cluster, name, new TreeMap<>(), identity().isPresent());
   }

@@ -24,7 +24,10 @@ import java.util.concurrent.TimeUnit;
 public final class PairStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
 
-  /** A previous daemon that still responds after this time is assumed not to be shutting down. */
+  /**
+   * If the daemon that holds the data directory's lock still responds to a ping after this time, it
+   * is assumed not to be shutting down.
+   */
   private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
@@ -38,7 +41,8 @@ public final class PairStartup {
    *
    * @param onControlSocketReady called once a waiting backup serves its control socket
    * @return empty if a quit command arrived during the wait
-   * @throws PairStartupException if the operator must fix something first
+   * @throws PairStartupException if the options or the data directory do not allow the member to
+   *     start
    */
   public static Optional<Settings> resolveSettings(
       PairOptions options, Runnable onControlSocketReady)

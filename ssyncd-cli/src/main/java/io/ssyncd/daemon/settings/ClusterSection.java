@@ -42,7 +42,7 @@ final class ClusterSection {
   }
 
   /**
-   * Reads and validates the section.
+   * Reads and validates the configuration section {@code cluster}.
    *
    * @param node this member's name
    * @return empty if the name is not in the member list, in which case a configuration error has

@@ -36,7 +36,10 @@ class ConfigKeyRecorder {
   private final Map<String, KeySpec> keys = new LinkedHashMap<>();
   private final List<String> sections = new ArrayList<>();
 
-  /** Records that a key was looked up, without overwriting a known type. */
+  /**
+   * Records that the parser looked up a configuration key. A type that was recorded earlier for the
+   * key is kept.
+   */
   final void recordLookup(String path) {
     if (!keys.containsKey(path)) {
       recordKey(path, UNSPECIFIED);

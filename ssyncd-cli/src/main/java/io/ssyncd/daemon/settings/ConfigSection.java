@@ -37,8 +37,8 @@ final class ConfigSection implements KindSettings {
   private final @Nullable ConfigObject object;
 
   /**
-   * The section before substitutions, used for line numbers in errors. After substitution, a value
-   * has the line number of the key that it refers to.
+   * This section before HOCON substitutions are resolved, used for the line numbers in error
+   * messages. A resolved value has the line number of the key that its substitution refers to.
    */
   private final @Nullable ConfigObject unresolved;
 
@@ -378,8 +378,8 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // The section is itself a substitution, so use the line numbers of the section that it refers
-      // to.
+      // The section is itself a HOCON substitution, such as ${other}, so errors use the line
+      // numbers of the referenced section.
       return null;
     }
   }

@@ -21,7 +21,8 @@ final class ControlSection {
     Set<PosixFilePermission> permissions = EnumSet.noneOf(PosixFilePermission.class);
     if (mode.matches("0?[0-7]{3}")) {
       int bits = Integer.parseInt(mode, 8);
-      // The constants are declared from owner-read (0400) down to others-execute (0001).
+      // The PosixFilePermission constants are declared in order from owner-read (0400) down to
+      // others-execute (0001).
       for (PosixFilePermission permission : PosixFilePermission.values()) {
         if ((bits & (0400 >> permission.ordinal())) != 0) {
           permissions.add(permission);
@@ -33,8 +34,7 @@ final class ControlSection {
     Optional<String> group = readGroup(control, "group");
     Optional<String> viewers = readGroup(control, "viewers");
     Optional<String> secrets = readGroup(control, "secrets");
-    // Only marks the key legacy-socket as known. Its value is read together with the section
-    // "legacy".
+    // Look up legacy-socket only to prevent an "unknown key" error. LegacySection reads its value.
     control.has("legacy-socket");
     control.reportUnknownKeys();
     return new Settings.Control(socket, permissions, group, viewers, secrets);

@@ -28,8 +28,10 @@ final class DataSection {
   private DataSection() {}
 
   /**
-   * @param log null if this node is not in the member list, which has already been recorded as an
-   *     error
+   * Reads and validates the configuration section {@code data}.
+   *
+   * @param log the cluster configuration; null if this node is not in the member list, which has
+   *     already been recorded as an error
    * @param reservedPaths the paths already used by the daemon's own files and by file sets
    */
   static DataConfig read(

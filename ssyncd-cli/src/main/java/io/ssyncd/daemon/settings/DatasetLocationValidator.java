@@ -11,9 +11,9 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Validates the locations of datasets. A dataset is renamed and replaced as a whole, so no other
- * configured location may overlap with the dataset or its replica location. Several datasets may
- * share one replica location.
+ * Validates the configured locations of ZFS datasets and btrfs subvolumes. A failover renames and
+ * replaces an entire dataset, so no other configured location may overlap with a dataset or with
+ * the location that stores its replica. Several datasets may store their replicas in one location.
  */
 final class DatasetLocationValidator {
   private static final Pattern COMPONENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.:-]*");

@@ -30,8 +30,10 @@ final class FilesSection {
   private final List<Warning> warnings;
 
   /**
-   * @param log null if this node is not in the member list, which has already been recorded as an
-   *     error
+   * Creates a reader for the configuration section {@code files}.
+   *
+   * @param log the cluster configuration; null if this node is not in the member list, which has
+   *     already been recorded as an error
    * @param warnings receives warnings about valid but risky settings
    */
   FilesSection(@Nullable LogConfig log, ReplicatedPathValidator places, List<Warning> warnings) {

@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
  */
 public final class HostLookup {
   /**
-   * The timeout is measured from the start of the lookup, and is shared by all callers that wait
-   * for that lookup.
+   * The maximum wait for a DNS lookup. The time is measured from the start of the lookup, so all
+   * callers that wait for one lookup share one deadline.
    */
   public static final Duration TIMEOUT = Duration.ofSeconds(2);
 

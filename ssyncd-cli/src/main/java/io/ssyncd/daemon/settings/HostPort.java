@@ -19,7 +19,7 @@ public record HostPort(String host, int port) {
 
   /**
    * Parses {@code host:port}. Returns empty if the text is malformed, or the port is below {@code
-   * least} or above 65535.
+   * minPort} or above 65535.
    */
   public static Optional<HostPort> parse(String text, int minPort) {
     Matcher form = FORM.matcher(text);

@@ -14,10 +14,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The settings that the sections of all record kinds have in common.
+ * The settings that the configuration sections {@code http}, {@code recent} and {@code nft} have in
+ * common. Standby sync is a follower's continuous writing of replicated records to its Pound or
+ * kernel.
  *
  * @param feeds the farms or tables that are replicated without a {@code start} command
- * @param maxRecords the maximum number of replicated records of this kind
+ * @param maxRecords the maximum number of replicated records for this section
  * @param continuous whether standby sync is enabled by default
  * @param standbySyncOverrides per-farm overrides of whether standby sync is enabled
  * @param standbySyncInterval the minimum interval between two standby sync writes

@@ -13,8 +13,8 @@ import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * The registry of record kinds that the daemon replicates, with the configuration reader of each
- * kind.
+ * The registry of the kinds of records that the daemon replicates (Pound sessions, xt_recent
+ * entries and nftables map elements), with the configuration reader of each kind.
  */
 public final class RecordKinds {
   private static final SortedMap<Kind, Reader> ALL =

@@ -7,8 +7,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Regular expressions for the keys that {@code reload} applies. The daemon and the configuration
- * reference both use them, so that the two cannot disagree.
+ * Regular expressions for the configuration keys that {@code ssyncdctl reload} applies without a
+ * restart. The daemon and the generated documentation both use these expressions, so that the two
+ * cannot disagree.
  */
 public final class ReloadableKeys {
   public static final String HOOKS = "hooks\\..*";
@@ -18,8 +19,9 @@ public final class ReloadableKeys {
   private ReloadableKeys() {}
 
   /**
-   * Returns a regular expression for the reloadable keys that the node applies, including those of
-   * every record kind.
+   * Returns a regular expression for the replication settings that can be reloaded without a
+   * restart: {@code follower}, {@code cluster.members} and the section of each record kind, such as
+   * {@code http}.
    */
   public static String nodeKeyPattern() {
     return RecordKinds.all().keySet().stream()
@@ -37,8 +39,9 @@ public final class ReloadableKeys {
   }
 
   /**
-   * Returns whether {@code reload} applies the key, given as spelled in the configuration
-   * reference.
+   * Returns whether {@code ssyncdctl reload} applies the key without a restart.
+   *
+   * @param path the key as written in the documentation, with placeholders such as {@code NAME}
    */
   static boolean isReloadable(String path) {
     return Stream.of(HOOKS, CONTROL, METRICS, nodeKeyPattern(), fileSetKeyPattern("NAME"))

@@ -16,7 +16,10 @@ import java.util.TreeMap;
  * links are followed.
  */
 final class ReplicatedPathValidator {
-  /** Directories that must not be replicated as a whole. Their subdirectories are allowed. */
+  /**
+   * System directories that must not be configured as a file set or dataset. Their subdirectories
+   * are allowed.
+   */
   private static final Set<Path> SYSTEM_DIRECTORIES =
       paths(
           "/",

@@ -93,8 +93,8 @@ public record Settings(
   }
 
   /**
-   * Returns the endpoint factory of the given type. The legacy compatibility code uses this method
-   * to find the Pound and xt_recent settings.
+   * Returns the configured factory of the given class. The legacy compatibility code uses this
+   * method to find the Pound and xt_recent settings.
    */
   public <T extends EndpointFactory> T kind(Class<T> type) {
     return kinds.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();

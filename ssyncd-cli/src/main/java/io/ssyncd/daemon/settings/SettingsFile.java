@@ -174,7 +174,8 @@ public final class SettingsFile {
     ssyncd.reportUnknownKeys();
     LogConfig logConfig = log.orElse(null);
     if (logConfig == null) {
-      // An error has already been recorded, so this placeholder only lets validation continue.
+      // The cluster section is invalid and its error is already recorded. Build a placeholder
+      // configuration so that validation can continue.
       SortedMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(node, new LogConfig.MemberAddress("127.0.0.1", 1));
       logConfig =
@@ -210,7 +211,7 @@ public final class SettingsFile {
   }
 
   /**
-   * Returns the rules for the location of file sets and datasets. They must not contain the
+   * Creates the validator for the paths of file sets and datasets. Those paths must not contain the
    * daemon's configuration, keys, data directory or any program that the daemon runs.
    */
   private ReplicatedPathValidator allowedSetLocations(

@@ -20,9 +20,9 @@ import java.util.stream.Collectors;
  */
 public final class SettingsReference {
   /**
-   * A sample configuration that contains each section once. Capitals stand for names that the
-   * operator chooses, and the paths need not exist. The sections of the record kinds are in
-   * separate resource files.
+   * A sample configuration that is parsed to discover all keys, so it contains each section once.
+   * Capitals stand for names that the operator chooses, and the paths need not exist. The sections
+   * {@code http}, {@code recent} and {@code nft} are in separate resource files.
    */
   private static final String SAMPLE_CONFIG =
       """

@@ -40,7 +40,7 @@ public final class SystemdNotifier implements AutoCloseable {
    */
   private static final Duration MAX_STARTUP_TIME = Duration.ofMinutes(15);
 
-  /** How long closing waits for the final notification to be sent. */
+  /** How long {@link #close} waits for a pending notification to be sent to systemd. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
   /**

@@ -64,7 +64,10 @@ class ControlClientTest {
     }
   }
 
-  /** Whoever listened where the master should be could draw on the operator's terminal. */
+  /**
+   * An untrusted process listening on the legacy master's port could otherwise send escape
+   * sequences to the operator's terminal.
+   */
   @Test
   void escapesControlCharactersInErrorResponses() throws Exception {
     Path path = dir.resolve("s.sock");

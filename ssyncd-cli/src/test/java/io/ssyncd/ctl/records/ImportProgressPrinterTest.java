@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 class ImportProgressPrinterTest {
-  /** Ctrl-C took ten seconds as long as no daemon was reached. */
+  /** Regression test: Ctrl-C took ten seconds when the tool had not yet reached a daemon. */
   @Test
   @Timeout(value = 8, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void interruptReturnsImmediatelyIfImportHasNotStarted() {

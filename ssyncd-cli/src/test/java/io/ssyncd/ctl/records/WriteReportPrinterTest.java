@@ -15,7 +15,10 @@ class WriteReportPrinterTest {
         new WriteResponse(new ObjectMapper().readTree(json.replace('\'', '"'))));
   }
 
-  /** Twenty records were named of a thousand, as if these were all. */
+  /**
+   * Regression test: a dry run listed 20 of 1,000 changes without indicating that the list was
+   * truncated.
+   */
   @Test
   void dryRunReportsNumberOfUnlistedChanges() throws Exception {
     assertThat(

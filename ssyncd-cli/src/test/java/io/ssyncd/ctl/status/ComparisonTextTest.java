@@ -9,7 +9,7 @@ import io.ssyncd.cli.response.DigestResponse;
 import io.ssyncd.ctl.view.DiffText;
 import org.junit.jupiter.api.Test;
 
-/** {@code digest} and {@code diff} for people. */
+/** Tests the human-readable output of {@code ssyncdctl digest} and {@code ssyncdctl diff}. */
 class ComparisonTextTest {
   private static JsonNode json(String text) throws Exception {
     return new ObjectMapper().readTree(text.replace('\'', '"'));

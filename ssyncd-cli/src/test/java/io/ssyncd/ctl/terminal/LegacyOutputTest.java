@@ -26,7 +26,10 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Standard output, byte for byte as the original tool printed it (captured conversation 40). */
+/**
+ * Checks that standard output matches that of the C++ ssyncdctl byte for byte, as recorded in
+ * {@code 40_ctl_protocol.txt}.
+ */
 class LegacyOutputTest {
   private static final Pattern CAPTURED = Pattern.compile("rc=(\\d+) stdout='(.*)'$");
 
@@ -152,7 +155,10 @@ class LegacyOutputTest {
         .isEqualTo("writing dataerror writing recent data\n");
   }
 
-  /** A node that is behind wrote all that it knows, and that is not all there is. */
+  /**
+   * A lagging member lacks some committed records, so its write is incomplete even if it wrote
+   * every record in its replica.
+   */
   @Test
   void writeFromLaggingMemberPrintsError() throws Exception {
     ObjectNode behind = empty().put("result", "partial");
@@ -200,7 +206,10 @@ class LegacyOutputTest {
         .isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
   }
 
-  /** A script that reads {@code .health} found no word where the daemon was down. */
+  /**
+   * Scripts read the {@code health} field, so the field must be present even when the daemon is
+   * down.
+   */
   @Test
   void healthJsonReportsNotRunningWhenDaemonIsDown() {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -240,7 +249,10 @@ class LegacyOutputTest {
     }
   }
 
-  /** With sudo it would be a file that the caller may not read. */
+  /**
+   * Under sudo, expanding an argument as a file name would reveal files that the caller may not
+   * read.
+   */
   @Test
   void doesNotExpandAtSignArgumentsAsFiles() throws Exception {
     Path secret = Files.writeString(dir.resolve("secret"), "root:hash\n");
@@ -276,7 +288,9 @@ class LegacyOutputTest {
     assertThat(terminalOutput(done, "-o", "json", "count", "http")).startsWith("{").endsWith("}\n");
   }
 
-  /** Both outputs, of a tool that writes to a terminal. */
+  /**
+   * Runs ssyncdctl as if on a terminal and returns its combined standard output and standard error.
+   */
   private String terminalOutput(ControlRequestDispatcher daemon, String... verb)
       throws IOException {
     ByteArrayOutputStream both = new ByteArrayOutputStream();
@@ -327,7 +341,10 @@ class LegacyOutputTest {
     return JsonNodeFactory.instance.objectNode();
   }
 
-  /** The captured standard output of the n-th call of a verb. */
+  /**
+   * Returns the standard output that the C++ ssyncdctl printed for the n-th recorded call of a
+   * command, counting from 0.
+   */
   private static String captured(String verb, int n) throws IOException {
     try (InputStream in =
         LegacyOutputTest.class.getResourceAsStream("/vectors/40_ctl_protocol.txt")) {

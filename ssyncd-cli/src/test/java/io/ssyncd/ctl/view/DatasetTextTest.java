@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
-/** Datasetsets as people read them. */
+/** Tests the human-readable output of the dataset commands. */
 class DatasetTextTest {
   private static final String SETS =
       """

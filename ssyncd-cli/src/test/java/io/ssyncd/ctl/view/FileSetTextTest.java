@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What somebody reads at night. */
+/** Tests the human-readable output of the file set commands. */
 class FileSetTextTest {
   private static final Instant NOW = Instant.parse("2026-01-01T00:05:00Z");
   private static final String VERSION =

@@ -22,7 +22,10 @@ import java.time.Instant;
 import java.util.HashMap;
 import org.junit.jupiter.api.Test;
 
-/** Every text for people fits 80 columns, whatever names and numbers there are. */
+/**
+ * Tests the human-readable output of ssyncdctl, which must fit in 80 columns even with the longest
+ * names and largest numbers.
+ */
 class LayoutsTest {
   private static final Instant NOW = Instant.parse("2026-01-01T12:00:00Z");
   private static final String LONG =
@@ -88,7 +91,7 @@ class LayoutsTest {
     source.put("ingesting", true).put("connected", true).put("events", 12).put("notAdopted", 0);
   }
 
-  /** The same with the longest names and largest numbers that there can be. */
+  /** Returns a status document with the longest possible names and the largest possible numbers. */
   private static ObjectNode extreme() {
     ObjectNode status = healthy(25, 40);
     status.put("node", LONG).put("leader", LONG).put("inSync", false);
@@ -142,7 +145,10 @@ class LayoutsTest {
     return (ObjectNode) status.path("members").get(index);
   }
 
-  /** Three members that report their readiness. */
+  /**
+   * Returns the status of a healthy cluster whose three members all report that they are ready to
+   * take over.
+   */
   private static ObjectNode ready() {
     ObjectNode status = healthy(3, 1);
     for (int i = 0; i < 3; i++) {
@@ -340,7 +346,7 @@ class LayoutsTest {
         .endsWith("; 2 more members may fail");
   }
 
-  /** A member that was dead for an hour was shown 0 entries behind. */
+  /** Regression test: a member that had been down for an hour was shown as 0 log entries behind. */
   @Test
   void omitsLagOfUnreachableMember() {
     ObjectNode status = healthy(3, 0);

@@ -22,7 +22,10 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the tool asks and says of records that the old one did not know. */
+/**
+ * Tests the requests and output of ssyncdctl for nft and custom records, which the C++ ssyncdctl
+ * did not support.
+ */
 class RecordKindCommandsTest {
   private static final String MAP = "inet shop clients";
 
@@ -76,7 +79,10 @@ class RecordKindCommandsTest {
         .endsWith("table inet shop clients: 7 entries removed from this host's kernel\n");
   }
 
-  /** Scripts compare what is said of the first two. */
+  /**
+   * Existing scripts compare the output for http and recent records, so those lines must come first
+   * and stay unchanged.
+   */
   @Test
   void writeAllAppendsNftResultAfterLegacyOutput() throws IOException {
     String old = "http session data written correclty\nwriting datarecent data written correclty\n";

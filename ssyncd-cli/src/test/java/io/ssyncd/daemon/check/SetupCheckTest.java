@@ -9,7 +9,10 @@ import io.ssyncd.node.Warning;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Uses literal addresses only. {@code CheckCommandTest} covers host names and the kernel. */
+/**
+ * Tests the setup warnings with literal IP addresses only. {@code CheckCommandTest} covers host
+ * names and kernel settings.
+ */
 class SetupCheckTest {
   private static Settings settings(String own, String other, String more) throws SettingsException {
     String text =

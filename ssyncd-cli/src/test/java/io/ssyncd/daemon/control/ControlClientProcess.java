@@ -14,14 +14,17 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 
 /**
- * A process that puts requests to a daemon, as whatever user it is run as: one a line of its
- * standard input. Prints the first line of each answer. Needs no class but this and {@link
- * ControlAccessRole}, which chooses the socket as the tool has it do.
+ * A control socket client that tests run as another Unix user. Reads one request per line from
+ * standard input and prints the first line of each response. Depends only on {@link
+ * ControlAccessRole}, which selects the same socket as ssyncdctl does.
  */
 public final class ControlClientProcess {
   private ControlClientProcess() {}
 
-  /** Asks. */
+  /**
+   * Sends each line of standard input as a request. The only argument is the path of the control
+   * socket.
+   */
   public static void main(String[] args) throws IOException {
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String request = in.readLine(); request != null; request = in.readLine()) {

@@ -66,7 +66,7 @@ public class ControlDispatcherTest {
     return new SyncNode(config, new AtomixLog(log), List.of());
   }
 
-  /** A client that has left: whatever is sent to it fails. */
+  /** Simulates a disconnected client: every send throws an IOException. */
   private static final class DisconnectedReply implements ControlResponse {
     @Override
     public void sendItem(JsonNode item) throws IOException {

@@ -26,12 +26,13 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * A host whose Pound has one listener, of port 443, with a service {@code web} and one without a
- * name; both have 10.0.0.10:8080 and 10.0.0.11:8081. Sessions are kept there by labels, or by
- * positions as the first release did.
+ * Simulates a host whose Pound has one listener on port 443 with two services, one named {@code
+ * web} and one unnamed. Both have the backends 10.0.0.10:8080 and 10.0.0.11:8081. A session
+ * identifies its service and backend either by stable numeric labels or, as in the first release,
+ * by their positions in pound.cfg.
  */
 public final class FakeLocalRecordView implements HostRecords {
-  /** What the daemon keeps. */
+  /** The endpoint factories of the three built-in record kinds: http, recent and nft. */
   public static final List<EndpointFactory> KINDS =
       List.of(
           new PoundEndpoints(PoundLinkConfig::of, Map.of(), ""),
@@ -45,32 +46,40 @@ public final class FakeLocalRecordView implements HostRecords {
   public static final long WEB = 0xdead_beefL;
   public static final long UNNAMED = 0x1234_5678L;
 
-  /** A service that this host has not. */
+  /** The label of a Pound service that is not configured on the simulated host. */
   public static final long ELSEWHERE = 0x0bad_f00dL;
 
   private static final List<String> NAMES = List.of("web", "");
   private static final List<Long> SERVICES = List.of(WEB, UNNAMED);
   private static final List<Long> BACKENDS = List.of(backend(0), backend(1));
 
-  /** How often it was asked how something is shown. */
+  /** The number of service and backend lookups made so far. */
   public int lookupCount;
 
-  /** What is told of records there. */
+  /**
+   * Returns a converter that formats records as JSON using the simulated host's services and
+   * backends.
+   */
   public static RecordJsonConverter json() {
     return new RecordJsonConverter(new ConfiguredRecordKinds(KINDS), new FakeLocalRecordView());
   }
 
-  /** Records for somebody who may not see secrets. */
+  /**
+   * Returns a redactor for a caller who may not see the session keys that the predicate marks as
+   * secret.
+   */
   public static SecretRedactor masked(Predicate<SessionKey> secret) {
     return new SecretRedactor(secret, json(), false, false);
   }
 
-  /** The label of a backend. */
+  /** Returns the stable numeric label of the backend at the given position in pound.cfg. */
   static long backend(int position) {
     return 0xaaaa_0000L + position;
   }
 
-  /** A session by labels. */
+  /**
+   * Returns a session that identifies its listener, service and backend by stable numeric labels.
+   */
   public static HttpSession session(long service, String key, int backend) {
     return new HttpSession(
         new HttpKey("shop", PORT_443, service, Bytes.utf8(key)),
@@ -79,7 +88,10 @@ public final class FakeLocalRecordView implements HostRecords {
         1_700_000_000_000L);
   }
 
-  /** A session by positions. */
+  /**
+   * Returns a session that identifies its listener, service and backend by their positions in
+   * pound.cfg.
+   */
   public static HttpSession sessionByPosition(int service, String key, int backend) {
     return new HttpSession(
         new HttpKey("shop", 0, service, Bytes.utf8(key)),

@@ -7,7 +7,7 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What somebody was answered. */
+/** Records the response to a control request so that tests can inspect it. */
 public class RecordingReply implements ControlResponse {
   private final ControlClientCredentials access;
   public final List<JsonNode> items = new ArrayList<>();

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a node answers of sessions that it keeps by labels and by positions. */
+/**
+ * Tests how control responses show the Pound listener, service and backend of a session, whether
+ * stored as stable labels or as positions in pound.cfg.
+ */
 @Timeout(120)
 public class SessionLocationOutputTest {
   private static final List<HttpSession> SESSIONS =

@@ -33,7 +33,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
-/** A farm whose process has these sessions and takes all that is written. */
+/** A fake Pound farm that reports a fixed list of sessions and accepts every write. */
 public final class TestFarm implements EndpointFactory, Endpoint, SessionSource, SessionSink {
   private final FakeLocalRecordView places = new FakeLocalRecordView();
   private final List<HttpSession> sessions;
@@ -44,7 +44,7 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
     this.secret = secret;
   }
 
-  /** A cluster of one that holds them. */
+  /** Starts a single-member cluster and waits until it has ingested this farm's sessions. */
   public SyncNode start(Path dir) throws Exception {
     TreeMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What {@code ssyncd --check} says of a host that has no such file system. */
+/** Tests {@code ssyncd --check} on a host that lacks the file system of a configured dataset. */
 class DatasetServiceFactoryTest {
   @TempDir Path dir;
 

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Verbs and metrics of datasets that do as a test says. */
+/** Tests the dataset control commands and metrics against a fake dataset service. */
 @Timeout(60)
 class DatasetServicePartTest {
   private static final GenerationName NAME = new GenerationName(7, 812);

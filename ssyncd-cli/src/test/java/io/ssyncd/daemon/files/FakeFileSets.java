@@ -26,7 +26,10 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** One set in memory, which tells what a test gave it and remembers what it was asked for. */
+/**
+ * A fake service with one in-memory file set. Returns the values that a test has set and records
+ * the calls it receives.
+ */
 final class FakeFileSets implements FileSets {
   List<Dismissal> dismissals = List.of();
   static final Hash MANIFEST = Hash.of(new byte[0]);
@@ -41,7 +44,7 @@ final class FakeFileSets implements FileSets {
   final SortedMap<String, Long> counters = new TreeMap<>();
   final List<String> receivedCalls = new ArrayList<>();
 
-  /** What becomes of the next wish. */
+  /** The future that publish and restore calls return. */
   CompletableFuture<FileSetVersion> nextResult = new CompletableFuture<>();
 
   FakeFileSets(Path path) {
@@ -56,7 +59,7 @@ final class FakeFileSets implements FileSets {
         number, base, MANIFEST, "lb1", "a note", 1_767_225_600_000L, state, why);
   }
 
-  /** A file of a tree, whose contents are kept. */
+  /** Returns a manifest entry for a file and stores the file's content for later reads. */
   TreeEntry file(String path, int mode, String text) {
     return file(path, mode, text.getBytes(StandardCharsets.UTF_8));
   }

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What operators are answered, whatever is behind it. */
+/** Tests the responses of the file set control commands against a fake file set service. */
 class FilesVerbsTest {
   private static final ControlClientCredentials ROOT =
       new ControlClientCredentials(System.getProperty("user.name"), ControlAccessRole.SECRETS);
@@ -54,7 +54,10 @@ class FilesVerbsTest {
     part = new FileSetServicePart(sets);
   }
 
-  /** JUnit's directories are for their owner alone, which a tree's modes would not show. */
+  /**
+   * Makes the directory and its temporary parent world-readable. JUnit creates owner-only
+   * directories, which would make every file count as private.
+   */
   private Path open(Path path) throws IOException {
     for (Path at : List.of(dir, path)) {
       Files.setPosixFilePermissions(at, PosixFilePermissions.fromString("rwxr-xr-x"));
@@ -165,7 +168,10 @@ class FilesVerbsTest {
     assertThat(heard.exit).isZero();
   }
 
-  /** The daemon would read it with its own rights, and members run by what stands there. */
+  /**
+   * The daemon reads the source directory with its own privileges, and the published files then
+   * configure services on all members.
+   */
   @Test
   void onlyRootMayPublishFromAnotherDirectory() throws Exception {
     sets.nextResult = CompletableFuture.completedFuture(version(9, 0, State.PROVEN, null));
@@ -248,7 +254,7 @@ class FilesVerbsTest {
     assertThat(files.path(1).path("lines").toString()).isEqualTo("[\"@@ line 1\",\"-x\"]");
   }
 
-  /** What is not published yet is in no version, and so in no member's store. */
+  /** Unpublished edits belong to no version, so their content is not in any member's blob store. */
   @Test
   void diffReadsUnpublishedEditsFromLiveDirectory() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);

@@ -32,7 +32,6 @@ class LineDiffTest {
             "@@ line 1", "+zero", " 1", " 2", " 3", "@@ line 18", " 17", " 18", " 19", "-20");
   }
 
-  /** Whatever is told of one text makes the other of it. */
   @Test
   void applyingDiffToOldTextYieldsNewText() {
     long seed = System.nanoTime();
@@ -54,7 +53,7 @@ class LineDiffTest {
     return lines.stream().map(line -> line + "\n").collect(Collectors.joining());
   }
 
-  /** As patch(1) does it. */
+  /** Applies a diff to a list of lines, as patch(1) does. */
   private static List<String> applied(List<String> before, List<String> diff) {
     List<String> after = new ArrayList<>();
     int at = 0;
@@ -76,7 +75,7 @@ class LineDiffTest {
     return after;
   }
 
-  /** Bounded: it would take a table of 10^10 cells. */
+  /** A minimal diff of these texts would need a table of 10^10 cells. */
   @Test
   void largeUnrelatedTextsFallBackToFullReplacement() {
     List<String> diff = LineDiff.of(lines(1, 100_000), lines(200_000, 300_000));

@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class SystemdSandboxCheckTest {
-  /** CapBnd of ssyncd.service by itself, and with the drop-in for sets. */
+  /**
+   * The capability bounding sets (CapBnd) of ssyncd.service, without and with the systemd drop-in
+   * for file sets.
+   */
   private static final long STRICT = 0x3403L;
 
   private static final long WITH_SETS = 0x1020340bL;
@@ -45,7 +48,7 @@ class SystemdSandboxCheckTest {
         .isEmpty();
   }
 
-  /** One that is missing is told of elsewhere. */
+  /** A missing directory is reported by a different check. */
   @Test
   void noWarningForWritableOrMissingDirectory(@TempDir Path dir) {
     for (Path path : List.of(dir, dir.resolve("missing"))) {

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real executables: what they are told, and what becomes of those that fail, hang or flood. */
+/**
+ * Runs real hook scripts and checks their environment, and the handling of hooks that fail, hang or
+ * print excessive output.
+ */
 class HookRunnerTest {
   private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final Instant SINCE = Instant.parse("2026-01-02T03:04:05Z");
@@ -122,7 +125,7 @@ class HookRunnerTest {
     assertThat(hookOutput()).containsExactly("any writing", "own data-live www", "any draining");
   }
 
-  /** Nothing would end that warning. */
+  /** A removed hook never runs again, so a warning about its failure would never be cleared. */
   @Test
   void noWarningForHookRemovedWhileRunning() throws Exception {
     String program =
@@ -211,7 +214,7 @@ class HookRunnerTest {
   void hookThatFailsToStartDoesNotBlockLaterHooks() throws Exception {
     commands.put(HookEvent.ANY, List.of(script("any", "echo $SSYNCD_LEADER >> " + dir + "/out")));
     begin();
-    // No environment takes such a name.
+    // The NUL in the leader's name is invalid in an environment variable, so the hook cannot start.
     hooks.changed(
         new NodeChange(NodeChange.What.STATE, NodeState.ELECTED, null, SINCE, 7, 88, "lb\0", true));
     hooks.changed(state(NodeState.CAUGHT_UP, NodeState.ELECTED));
@@ -238,7 +241,7 @@ class HookRunnerTest {
                 "hangs",
                 "echo $$ >> " + dir + "/out",
                 "sleep 600 & echo $! >> " + dir + "/out",
-                // A daemon in a session of its own, whose parent is gone.
+                // Starts an orphaned process in its own Unix session.
                 "(setsid sh -c 'echo $$ >> " + dir + "/out; sleep 600' &)",
                 "sleep 600")));
     commands.put(HookEvent.WRITING, List.of(script("next", "true")));
@@ -288,7 +291,10 @@ class HookRunnerTest {
     assertThat(hookOutput()).last().isEqualTo("" + (HookRunner.MAX_QUEUED_RUNS + more - 1));
   }
 
-  /** Taken a pipe's worth at a time, some megabytes took longer than the hook had. */
+  /**
+   * Regression test: hook output was read one pipe buffer at a time, so a few megabytes made the
+   * hook time out.
+   */
   @Test
   void largeOutputDoesNotBlockHook() throws Exception {
     timeout = Duration.ofSeconds(10);

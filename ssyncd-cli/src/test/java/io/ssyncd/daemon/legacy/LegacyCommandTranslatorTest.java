@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class LegacyCommandTranslatorTest {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
-  /** All of them looked like the session of a client whose key is "null". */
+  /** Regression test: every session with a secret key was listed with the key "null". */
   @Test
   void showsHashedNameInsteadOfSecretKey() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
@@ -27,7 +27,10 @@ class LegacyCommandTranslatorTest {
     assertThat(show(answers)).endsWith("\t\t\tSession: hidden-1a2b3c4d [ 5 ] >> 10.0.0.1:80\n");
   }
 
-  /** The old tool prints what it gets: a key could have moved the cursor of its terminal. */
+  /**
+   * The C++ ssyncdctl prints responses verbatim, so a session key could send escape sequences to
+   * the terminal.
+   */
   @Test
   void escapesTerminalControlCharacters() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
@@ -41,7 +44,10 @@ class LegacyCommandTranslatorTest {
     assertThat(show(answers)).endsWith("\t\t\tSession: a\\x1b[2Jb [ 5 ] >> 10.0.0.1\n");
   }
 
-  /** Sixteen clients that did not read took a gigabyte. */
+  /**
+   * Regression test: sixteen clients that did not read their responses made the daemon buffer a
+   * gigabyte.
+   */
   @Test
   void truncatesResponsesWhenSharedMemoryLimitIsReached() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);

@@ -12,7 +12,10 @@ class LegacyCompatibilityTest {
   private static final PoundEndpoints POUND =
       new PoundEndpoints(PoundLinkConfig::of, Map.of(), "/etc/pound/%s.cfg");
 
-  /** It ended the import: with LANG=C every name beyond ASCII is such a one. */
+  /**
+   * Regression test: such a farm name aborted the import. With LANG=C, every non-ASCII name is
+   * invalid in a path.
+   */
   @Test
   void farmNameThatIsInvalidInAPathHasNoPoundConfig() {
     assertThat(LegacyCompatibility.farmConfigPath(POUND, "shop"))

@@ -72,7 +72,8 @@ class LegacyControlSocketTest {
         in.clear();
       }
     } catch (IOException reset) {
-      // Closing over bytes that nobody read does so; what came before counts.
+      // The connection is reset if the server closes it with unread input. The bytes received so
+      // far are still valid.
     }
     return answer.toString(StandardCharsets.UTF_8);
   }
@@ -136,7 +137,10 @@ class LegacyControlSocketTest {
     awaitAnswers(path);
   }
 
-  /** The probe waited for room in the queue, and with it the end of the daemon. */
+  /**
+   * Regression test: probing the socket blocked on a full accept queue, which also blocked the
+   * daemon's shutdown.
+   */
   @Test
   @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void listenFailsPromptlyWhenHungDaemonOwnsTheSocket() throws IOException {
@@ -185,14 +189,14 @@ class LegacyControlSocketTest {
     Path path = begin();
     awaitAnswers(path);
     String[] hostile = {
-      "474554202f20485454502f312e310d0a", // an HTTP request
-      "efab07ffff11", // longer than a request may be
-      "efab07000011", // shorter than one can be
-      "efab070a000202663100", // more than its name says
-      "efab07080002ff66", // a name that is cut
-      "efab0706000b", // a table without a name
-      "efab070900020000ff", // an empty name, and something behind it
-      "efab070800020180", // a name that is no UTF-8
+      "474554202f20485454502f312e310d0a", // Previous entry: an HTTP request.
+      "efab07ffff11", // Previous entry: a length field above the maximum.
+      "efab07000011", // Previous entry: a length field below the minimum.
+      "efab070a000202663100", // Previous entry: extra bytes after the name.
+      "efab07080002ff66", // Previous entry: a truncated name.
+      "efab0706000b", // Previous entry: a table command without a table name.
+      "efab070900020000ff", // Previous entry: an empty name followed by extra bytes.
+      "efab070800020180", // Previous entry: a name that is not valid UTF-8.
     };
     for (String hex : hostile) {
       String answer = ask(path, HexFormat.of().parseHex(hex));

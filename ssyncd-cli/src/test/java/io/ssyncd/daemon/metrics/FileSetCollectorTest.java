@@ -47,7 +47,7 @@ class FileSetCollectorTest {
             new MemberCopyStatus("lb3", true, 40, hash, false, 0, "its check refuses it")));
   }
 
-  /** Implements only what the collector calls. */
+  /** Returns a stub that implements only the methods that the collector calls. */
   private static FileSets sets(Map<String, Long> counters) {
     return (FileSets)
         Proxy.newProxyInstance(
@@ -68,7 +68,7 @@ class FileSetCollectorTest {
                 });
   }
 
-  /** {@code name{labels} value}, of all points. */
+  /** Formats each data point of a metric as {@code name{labels} value}. */
   private static Stream<String> points(MetricSnapshot metric) {
     return metric.getDataPoints().stream()
         .map(

@@ -27,7 +27,9 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** The names and labels are what dashboards and alerts are made of. */
+/**
+ * Checks the names and labels of the sink metrics, because dashboards and alerts depend on them.
+ */
 class SinkMetricsTest {
   private static final Instant AT = Instant.ofEpochSecond(1_795_230_000);
 
@@ -84,7 +86,9 @@ class SinkMetricsTest {
         .formatted(reason, count);
   }
 
-  /** As Prometheus gets it. */
+  /**
+   * Scrapes the metrics over HTTP, as Prometheus does, and returns the lines of the sink metrics.
+   */
   private static List<String> scraped(SinkStatus sink) throws Exception {
     NodeStatus status = status(sink);
     InetAddress loopback = InetAddress.getLoopbackAddress();

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What a browser is answered, by an HTTP client that says what it likes. */
+/**
+ * Tests the HTTP responses of the status page over a raw socket, so that the tests can send
+ * arbitrary headers.
+ */
 class StatusPageTest {
   private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
@@ -74,7 +77,10 @@ class StatusPageTest {
         .doesNotContainPattern("(src|href)=\"(https?:)?//");
   }
 
-  /** As before there was a status page: checks of some load balancers ask for any path. */
+  /**
+   * The health checks of some load balancers request arbitrary paths, which returned 200 before the
+   * status page was added.
+   */
   @Test
   void respondsWith200ToUnknownPaths() throws IOException {
     assertThat(ask("GET /is/it/up", "Host: lb1")).startsWith("HTTP/1.1 200 ");
@@ -94,7 +100,10 @@ class StatusPageTest {
         .contains("\r\n\r\n{\"node\":\"<b>\"");
   }
 
-  /** An open page learns from it that the daemon has another one by now. */
+  /**
+   * A page that is open in a browser uses this version to detect that the daemon now serves a
+   * different page.
+   */
   @Test
   void statusJsonIncludesThePageVersion() throws IOException {
     Matcher edition = Pattern.compile("data-page=\"([^\"]+)\"").matcher(ask("GET /", "Host: lb1"));

@@ -35,7 +35,10 @@ class BackgroundLauncherTest {
     assertThat(said).doesNotExist();
   }
 
-  /** With a log in /tmp anybody could choose which file of root's is emptied. */
+  /**
+   * With a log file in /tmp, any user could otherwise plant a symbolic link and make root truncate
+   * an arbitrary file.
+   */
   @Test
   void refusesLogSymlinkOwnedByAnotherUser() throws Exception {
     Path victim = Files.writeString(dir.resolve("victim"), "untouched");

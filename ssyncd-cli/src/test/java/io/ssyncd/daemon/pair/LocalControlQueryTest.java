@@ -18,7 +18,8 @@ class LocalControlQueryTest {
   @TempDir Path directory;
 
   /**
-   * It held up a promotion for ever: the kernel takes connections for a process that is stopped.
+   * Regression test: the query blocked a promotion forever, because the kernel accepts connections
+   * even for a stopped process.
    */
   @Test
   @Timeout(60)

@@ -137,7 +137,10 @@ class PairOptionsTest {
     assertThat(settings.node().log().pairing()).isPresent();
   }
 
-  /** A promotion script says {@code ssyncd -d -M -p 9999} and no more. */
+  /**
+   * Existing promotion scripts run only {@code ssyncd -d -M -p 9999}, so the other options must
+   * come from the previous start.
+   */
   @Test
   void reusesSavedOptionsAtNextStart() throws Exception {
     PairMemberConfig first =
@@ -174,7 +177,10 @@ class PairOptionsTest {
         .withMessageContaining(dir.resolve("pair").toString());
   }
 
-  /** A cluster of three would become one of one by a slip. */
+  /**
+   * A mistaken -M flag could otherwise turn a member of a three-member cluster into a single-member
+   * cluster.
+   */
   @Test
   void refusesDataDirectoryOfClusterWithConfigurationFile() throws Exception {
     Path data = Files.createDirectories(dir.resolve("data"));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What {@code data} says, and what is refused. */
+/** Tests parsing and validation of the {@code data} configuration section. */
 class DataSectionTest {
   @TempDir static Path dir;
 

@@ -21,8 +21,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * The examples under deploy/ are what people copy: they have to work as they stand, once there are
- * certificates in /etc/ssyncd.
+ * Checks that the example configurations in deploy/ work unchanged once certificates exist in
+ * /etc/ssyncd, because operators copy them.
  */
 class ExamplesTest {
   private static final Path EXAMPLES = Path.of("..", "deploy", "examples");
@@ -74,7 +74,10 @@ class ExamplesTest {
     assertThat(settings.node().log().members().get("w1").witness()).isTrue();
   }
 
-  /** Each set with what tries its files, and what has its service take them. */
+  /**
+   * Each example file set must have a command that validates its files and a command that reloads
+   * its service.
+   */
   @ParameterizedTest
   @CsvSource({"haproxy-files.conf, haproxy", "pound-files.conf, pound"})
   void fileSetExamplesHaveCheckAndReloadCommands(String example, String set) throws Exception {
@@ -89,7 +92,10 @@ class ExamplesTest {
             });
   }
 
-  /** What the package leaves in /etc: it names the one thing that is to be done first. */
+  /**
+   * The packaged ssyncd.conf must fail with exactly one error, which asks the operator to set the
+   * node name.
+   */
   @Test
   void packagedConfigurationRequiresSettingNodeName() {
     assertThatExceptionOfType(SettingsException.class)
@@ -102,7 +108,6 @@ class ExamplesTest {
                     .contains("node must be one of the names in cluster.members: [lb1, lb2, lb3]"));
   }
 
-  /** With the name, and with all that it has between comment signs. */
   @Test
   void packagedConfigurationIsValidWithNodeNameAndAllLinesUncommented() throws Exception {
     Path dir = Files.createDirectory(etc.resolve("packaged"));
@@ -123,7 +128,10 @@ class ExamplesTest {
     assertThat(settings.node().promotion().vip()).hasSize(1);
   }
 
-  /** What deploy/keepalived says in its comments, over an example. */
+  /**
+   * Appends the ssyncd settings from the comments of each keepalived example to an example
+   * configuration, and parses the result.
+   */
   @ParameterizedTest
   @CsvSource({
     "vip-follows-leader.conf, false",

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What {@code files} says, and what {@code --check} says of it. */
+/** Tests parsing and validation of the {@code files} configuration section. */
 class FilesSectionTest {
   @TempDir Path dir;
 
@@ -192,7 +192,10 @@ class FilesSectionTest {
         .contains("32 file sets");
   }
 
-  /** Whatever is in a set comes from other members. */
+  /**
+   * Other members can overwrite any file in a file set, so a set must not contain the daemon's own
+   * data or configuration.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"", "/data", "/data/files"})
   void fileSetMustNotOverlapDataDirectoryOrConfigurationFile(String below) throws IOException {
@@ -241,7 +244,10 @@ class FilesSectionTest {
     assertThat(codes(read(sets))).doesNotContain("files-plain-text");
   }
 
-  /** A balancer without its HAProxy still has sessions to keep. */
+  /**
+   * A missing check program is only a warning, because a balancer without HAProxy installed must
+   * still replicate sessions.
+   */
   @Test
   void missingCheckProgramWarnsOnlyOnMembersOfTheFileSet() throws Exception {
     String sets = "sets { x { path = /srv/x, members = [lb1], check = /srv/none } }";

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What {@code nft} says, and what {@code --check} says of it. */
+/** Tests parsing and validation of the {@code nft} configuration section. */
 class NftSectionTest {
   private static Settings read(String section) throws SettingsException {
     return SettingsFile.parse(

@@ -8,7 +8,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Reads the configuration files of a release's baseline, with the credentials that they name. */
+/**
+ * Reads the configuration files recorded for an earlier release, and supplies the certificates and
+ * key that they refer to.
+ */
 final class ReleasedConfigs {
   private static final String PLACEHOLDER = "ETC/";
 
@@ -22,14 +25,17 @@ final class ReleasedConfigs {
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
   }
 
-  /** The configuration files in a baseline directory. */
+  /** Returns the configuration files in the directory recorded for a release. */
   static List<Path> in(Path baseline) throws IOException {
     try (Stream<Path> files = Files.list(baseline)) {
       return files.filter(file -> file.toString().endsWith(".conf")).sorted().toList();
     }
   }
 
-  /** The file that lists the {@link #values} which the release read from a configuration file. */
+  /**
+   * Returns the file that lists the {@link #values} that the release read from the given
+   * configuration file.
+   */
   static Path valuesFile(Path config) {
     return Path.of(config.toString().replaceFirst("\\.conf$", ".values"));
   }
@@ -39,7 +45,7 @@ final class ReleasedConfigs {
     return SettingsFile.read(Files.writeString(etc.resolve("ssyncd.conf"), text));
   }
 
-  /** The effective value of every key, defaults included, as {@code key = value} lines. */
+  /** Returns the effective value of every key, defaults included, as {@code key = value} lines. */
   List<String> values(Path config) throws IOException, SettingsException {
     return read(config).values().entrySet().stream()
         .map(entry -> entry.getKey() + " = " + entry.getValue().replace(etc + "/", PLACEHOLDER))

@@ -44,7 +44,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The configuration files of each release are still accepted and still have the same meaning. */
+/**
+ * Checks that the configuration files of each release are still accepted and still have the same
+ * meaning.
+ */
 class ReleasedSettingsTest {
   private static final String ALL = "io.ssyncd.testkit.release.Releases#all";
   private static final String RECORDED = "io.ssyncd.testkit.release.Releases#recorded";
@@ -84,7 +87,10 @@ class ReleasedSettingsTest {
         .isEmpty();
   }
 
-  /** In the settings reference, a word in capitals stands for any name. */
+  /**
+   * Returns whether a path matches a key of the settings reference, in which an upper-case
+   * component stands for any name.
+   */
   private static boolean matches(String referenceKey, List<String> path) {
     List<String> words = ConfigUtil.splitPath(referenceKey);
     return words.size() == path.size()

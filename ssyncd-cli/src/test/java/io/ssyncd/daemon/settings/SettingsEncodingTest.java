@@ -12,7 +12,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A configuration file as editors of all systems save it. */
+/**
+ * Checks that the configuration file is read correctly in the encodings and line endings of common
+ * editors.
+ */
 class SettingsEncodingTest {
   private static final String TEXT =
       """

@@ -4,13 +4,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Records the keys that a release knows and the values that it reads from the baseline's
- * configuration files. {@code scripts/record-baseline} runs it with the release's jars.
+ * Records the keys that a release supports and the values that it reads from sample configuration
+ * files, for later compatibility tests. {@code scripts/record-baseline} runs this class with the
+ * release's jars.
  */
 public final class SettingsRecorder {
   private SettingsRecorder() {}
 
-  /** Takes the baseline directory and an empty scratch directory. */
+  /**
+   * The arguments are the directory with the release's configuration files and an empty scratch
+   * directory.
+   */
   public static void main(String[] args) throws Exception {
     Path baseline = Path.of(args[0]);
     Files.write(

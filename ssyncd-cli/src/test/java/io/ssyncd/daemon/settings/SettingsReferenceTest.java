@@ -6,7 +6,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Whoever adds a key says what it is for; the manual page is made of that. */
+/**
+ * Checks that every configuration key is documented correctly, because the man page is generated
+ * from these descriptions.
+ */
 class SettingsReferenceTest {
   @Test
   void everySettingHasADescription() {

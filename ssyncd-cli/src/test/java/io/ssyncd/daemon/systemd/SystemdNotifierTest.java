@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A socket of this test's stands for systemd's. */
+/** Tests the sd_notify messages against a socket that simulates systemd. */
 class SystemdNotifierTest {
   private static final SystemdNotifier.Report STARTS =
       new SystemdNotifier.Report(false, true, "reading");
@@ -38,7 +38,7 @@ class SystemdNotifierTest {
     }
   }
 
-  /** As a service manager in a container may have it. */
+  /** A service manager in a container may use a socket in the abstract namespace. */
   @Test
   void supportsAbstractNotifySocket() throws Exception {
     String name = "ssyncd-test-" + ProcessHandle.current().pid() + "-" + System.nanoTime();
@@ -68,7 +68,10 @@ class SystemdNotifierTest {
     }
   }
 
-  /** Of a process that the service started, and that has its environment. */
+  /**
+   * A child process inherits the service's environment, including WATCHDOG_PID, but must not send
+   * watchdog pings.
+   */
   @Test
   void ignoresWatchdogMeantForAnotherPid() throws Exception {
     Path socket = directory.resolve("notify");

@@ -26,7 +26,10 @@ class SystemdStatusSupplierTest {
     assertThat(report(null, false, MOMENT, MOMENT).ready()).isFalse();
   }
 
-  /** keepalived may wait for this, and clients for keepalived. */
+  /**
+   * keepalived may wait for ssyncd to be ready, so waiting indefinitely for a leader would block
+   * client traffic.
+   */
   @Test
   void reportsReadyWithoutLeaderAfterGracePeriod() {
     assertThat(report(null, false, MOMENT, LONG, "no-quorum", "lag", "lag"))

@@ -49,7 +49,10 @@ record DatasetCatalogue(
       boolean diverged,
       @Nullable Generation pinned,
       long lastContactMs) {
-    /** Returns a replica from whose newest generation the live dataset descends. */
+    /**
+     * Returns the state of a replica that has not diverged, which means that its newest generation
+     * is an ancestor of the live dataset.
+     */
     static ReplicaState notDiverged(
         @Nullable Generation held, @Nullable Generation needed, long lastContactMs) {
       return new ReplicaState(held, /* diverged= */ false, needed, lastContactMs);
@@ -106,8 +109,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy whose newest generation is the given one, which may be new or newly confirmed as
-   * current.
+   * Returns a copy in which the given generation is the newest. It is either a new snapshot, or the
+   * previous newest one with a later confirmation time.
    */
   DatasetCatalogue withNewest(Generation newest) {
     List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());
@@ -122,7 +125,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy that records which generation a member holds and which one it is being offered.
+   * Returns a copy that records the newest generation that a member's replica has, and the
+   * generation that the member may pull next.
    */
   DatasetCatalogue withReplicaReport(
       String member,

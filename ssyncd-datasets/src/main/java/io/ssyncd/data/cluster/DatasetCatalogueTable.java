@@ -11,19 +11,24 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated catalogues of all datasets. A log entry is applied only if it belongs to the
- * current epoch and was derived from the current catalogue (compare-and-set). Any thread may read
- * the table.
+ * Holds the replicated catalogue of each dataset, which records its snapshots, its replicas and the
+ * member on which it is writable. A log entry is applied only if it comes from the current leader
+ * epoch and was derived from the current catalogue (compare-and-set). Any thread may read the
+ * catalogues.
  *
- * <pre>
- * entry:    format u8 | set | digest of the catalogue before, or 0, i64 | catalogue
- * snapshot: format u8 | n u8, (set | catalogue)[n]
- * </pre>
+ * <p>The binary formats are:
+ *
+ * <ul>
+ *   <li>Log entry: format version (u8), dataset name, digest of the previous catalogue or 0 (i64),
+ *       new catalogue.
+ *   <li>Raft snapshot: format version (u8), number of datasets (u8), then the name and catalogue of
+ *       each dataset.
+ * </ul>
  */
 final class DatasetCatalogueTable {
   /**
-   * The maximum number of datasets that were ever started. Datasets that are no longer configured
-   * stay in the table.
+   * The maximum number of datasets for which replication was ever started. A dataset still counts
+   * after it has been removed from the configuration.
    */
   static final int MAX_DATASETS = 255;
 

@@ -23,7 +23,7 @@ final class DatasetLeader {
   private static final Logger log = LoggerFactory.getLogger(DatasetLeader.class);
   private static final Duration HOOKS_TIMEOUT = Duration.ofSeconds(30);
 
-  /** How long a command waits for the promotion of a member that has just been elected. */
+  /** How long an operator's command waits for a newly elected leader to begin its promotion. */
   private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
 
   private final String name;
@@ -34,13 +34,17 @@ final class DatasetLeader {
   private final LocalDatasetState state;
   private volatile @Nullable Term latestTerm;
 
-  /** Is reused by every attempt that starts from the same catalogue. */
+  /**
+   * The procedure that makes the dataset writable on this new leader; null before the first
+   * attempt. Retries reuse the object as long as the dataset's replicated catalogue is unchanged.
+   */
   private @Nullable DatasetTakeover takeover;
 
   /**
    * One period of this member's leadership.
    *
-   * @param ready completes when the dataset is live here, or at once if it has not been started
+   * @param ready completes when the dataset is writable on this member, or at once if replication
+   *     of the dataset has not been started
    */
   record Term(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
 
@@ -58,7 +62,12 @@ final class DatasetLeader {
     this.state = state;
   }
 
-  /** Records a promotion and returns the new term's {@code ready}. Any thread may call it. */
+  /**
+   * Records that this member has become the leader. Any thread may call this method.
+   *
+   * @return a future that completes when the dataset is writable on this member, or at once if
+   *     replication of the dataset has not been started
+   */
   CompletableFuture<Void> beginTerm(long epoch, WriteOrder.Fence fence) {
     Term term = new Term(epoch, fence, new CompletableFuture<>());
     latestTerm = term;
@@ -68,7 +77,10 @@ final class DatasetLeader {
     return term.ready();
   }
 
-  /** Returns the current term, or null if this member does not lead or has released the dataset. */
+  /**
+   * Returns the current leadership term, or null if this member is not the leader or has already
+   * handed the dataset over to a newer leader.
+   */
   @Nullable Term activeTerm() {
     Term term = latestTerm;
     return term != null && term.fence().holds() && term.epoch() > state.releasedToEpoch
@@ -77,11 +89,12 @@ final class DatasetLeader {
   }
 
   /**
-   * Starts replication from this member's data and returns the newest generation.
+   * Starts replicating this member's copy of the dataset, and returns the newest snapshot
+   * generation.
    *
-   * @param force whether to restart a dataset that is already started
-   * @param scheduleStep is called once the new catalogue is committed, so that the loop continues
-   *     even if the rest of this method fails
+   * @param force whether to restart replication if it has already been started
+   * @param scheduleStep schedules a replication cycle; called once the start is committed to the
+   *     Raft log, so that replication continues even if the rest of this method fails
    */
   Generation start(boolean force, Runnable scheduleStep) throws IOException {
     cluster.awaitReadBarrier();
@@ -120,15 +133,17 @@ final class DatasetLeader {
   /** Commits a snapshot that an operator has requested. */
   DatasetSnapshotResponse forceSnapshot() throws IOException {
     Generation captured = commitSnapshot(requireLeadership(), SyncMode.FORCED);
-    // Refresh the facts now, so that the warning about unreplicated data appears at once.
+    // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
+    // appears at once.
     state.diskStatus = local.disk.diskStatus();
     return new DatasetSnapshotResponse(captured, !state.diskStatus.unreplicated().isEmpty());
   }
 
   /**
-   * Makes the dataset live if necessary, commits its current state and prunes old snapshots.
+   * Makes the dataset writable on this leader if necessary, takes a snapshot, records the snapshot
+   * in the Raft log and prunes old snapshots.
    *
-   * @return the newest generation, which is the previous one if the data has not changed
+   * @return the newest snapshot generation, which is the previous one if the data has not changed
    */
   Generation commitSnapshot(Term term, SyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
@@ -151,7 +166,8 @@ final class DatasetLeader {
       writers.onDatasetLive(name);
       term.ready().complete(null);
     } else {
-      // Mount every part again, because writes to the path of an unmounted part are not replicated.
+      // Remount any child dataset that was unmounted, because files written to its bare mount point
+      // would not be replicated.
       local.disk.goLive(term.epoch());
     }
     if (mode == SyncMode.ROUTINE) {
@@ -181,8 +197,8 @@ final class DatasetLeader {
   }
 
   /**
-   * Waits until the hooks have stopped the programs that write to the dataset. It also returns when
-   * {@code abort} is true or the timeout expires.
+   * Waits until the operator's hook scripts have stopped the programs that write to the dataset,
+   * {@code abort} returns true, or the timeout expires.
    */
   void awaitApplicationsStopped(BooleanSupplier abort) throws IOException {
     if (!BlockingWaits.pollUntil(

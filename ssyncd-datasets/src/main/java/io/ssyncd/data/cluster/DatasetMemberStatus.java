@@ -9,19 +9,26 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The status message that a balancer sends to the other members outside the Raft log. The format is
- * {@code format u8 | port u16 | n u8, (set | live u8 | trouble u8)[n]}. Trouble is 1 for failing,
- * and 2 for failing without a complete generation. Live is 2 for a live dataset with unreplicated
- * parts, which release 1.0.0 reads as live.
+ * The dataset status that a balancer sends to the other members outside the Raft log.
+ *
+ * <p>The message consists of the format version (u8), the transfer port (u16), the number of
+ * datasets (u8), and a name and two status bytes for each dataset.
+ *
+ * <ul>
+ *   <li>The first byte is 0 for a replica, 1 for the writable copy, and 2 for a writable copy with
+ *       unreplicated mounts or subvolumes. Release 1.0.0 reads 2 as 1.
+ *   <li>The second byte is 0 if replication works, 1 if it fails, and 2 if it fails and the member
+ *       has no complete snapshot.
+ * </ul>
  */
 record DatasetMemberStatus(int port, SortedMap<String, State> sets) {
   /**
    * The state of one dataset on the reporting member.
    *
    * @param failing whether the last replication cycle failed
-   * @param empty whether that cycle also found no complete generation, regardless of the catalogue
-   * @param incomplete whether the dataset is live and has subvolumes or mounts that are not
-   *     replicated
+   * @param empty whether the failed cycle also found no complete snapshot on the member's disk
+   * @param incomplete whether the dataset is writable on the member and has nested subvolumes or
+   *     mounts that are not replicated
    */
   record State(boolean live, boolean failing, boolean empty, boolean incomplete) {}
 

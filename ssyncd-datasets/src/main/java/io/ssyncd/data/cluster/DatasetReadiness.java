@@ -6,15 +6,18 @@ import io.ssyncd.node.Readiness;
 import java.time.Duration;
 
 /**
- * Decides whether a dataset could go live on this member with current data. Any thread may call it,
- * and it never accesses the disk.
+ * Decides whether this member could take over a dataset with up-to-date data after a failover.
+ * Thread-safe, and never accesses the disk.
  */
 final class DatasetReadiness {
   private final DatasetClusterAccess cluster;
   private final DatasetReplicaUpdater follower;
   private final LocalDatasetState state;
 
-  /** Is guarded by its own monitor. */
+  /**
+   * Checks the age of the local replica. Callers must synchronize on this object, because it is not
+   * thread-safe.
+   */
   private final ReplicaAgeCheck age;
 
   DatasetReadiness(
@@ -26,9 +29,11 @@ final class DatasetReadiness {
   }
 
   /**
-   * Returns the readiness as of the last replication step.
+   * Returns whether this member is ready to take over the dataset, as of the last replication
+   * cycle.
    *
-   * @param incomplete whether the live dataset contains nested data that is not replicated
+   * @param incomplete whether the leader's copy has nested mounts or subvolumes that are not
+   *     replicated
    */
   Readiness evaluate(DatasetCatalogue catalogue, boolean incomplete) {
     Exception lastFailure = state.failure;

@@ -21,8 +21,9 @@ final class DatasetReplicaUpdater {
   private volatile boolean livePathBlocked;
 
   /**
-   * The generation whose transfer was interrupted. It is finished before a newer one is started,
-   * because an unreliable link would otherwise never complete any.
+   * The snapshot generation whose transfer was interrupted; null if there is none. That transfer is
+   * resumed before a newer one starts, because no transfer might otherwise ever complete over an
+   * unreliable link.
    */
   private @Nullable Generation interruptedGeneration;
 
@@ -35,8 +36,8 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns a client for the dataset on another member. The client is closed when a newer epoch
-   * begins.
+   * Returns a client that pulls this dataset from another member. The client is closed
+   * automatically when the leader changes.
    */
   RemoteDatasetClient connect(String member, long epoch, TransferThrottle throttle)
       throws IOException {
@@ -47,16 +48,17 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed while clearing the live location or rewinding
-   * the replica. A takeover begins with the same steps.
+   * Returns whether the last replication cycle failed while clearing the path of the writable
+   * dataset or rolling back the replica. Taking over the dataset as the new leader would then fail
+   * too, because it begins with the same steps.
    */
   boolean isLivePathBlocked() {
     return livePathBlocked;
   }
 
   /**
-   * Aborts a transfer that began before the given epoch, because its source may have crashed and
-   * the read timeout is one minute.
+   * Aborts the running transfer if it began before the given leader epoch. The former leader may
+   * have crashed, and the transfer would otherwise block for the read timeout of one minute.
    */
   void cancelOlderThan(long epoch) {
     ActiveConnection now = activeConnection;

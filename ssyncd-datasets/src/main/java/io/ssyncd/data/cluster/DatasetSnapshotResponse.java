@@ -6,10 +6,10 @@ import java.io.EOFException;
 import java.io.IOException;
 
 /**
- * The leader's response to a request for a snapshot.
+ * The leader's response to a request to take a snapshot of a dataset.
  *
- * @param newest the generation that equals the live dataset
- * @param incomplete whether the live dataset has mounts or subvolumes that the generation lacks
+ * @param newest the snapshot generation that equals the current content of the dataset
+ * @param incomplete whether the dataset has nested mounts or subvolumes that the snapshot lacks
  */
 record DatasetSnapshotResponse(Generation newest, boolean incomplete) {
   byte[] encode() {
@@ -26,7 +26,7 @@ record DatasetSnapshotResponse(Generation newest, boolean incomplete) {
     try {
       return new DatasetSnapshotResponse(newest, in.readBoolean());
     } catch (EOFException e) {
-      // Release 1.0.0 sends only the generation.
+      // Release 1.0.0 does not send the trailing "incomplete" flag.
       return new DatasetSnapshotResponse(newest, /* incomplete= */ false);
     }
   }

@@ -32,15 +32,17 @@ final class DatasetStandby {
   }
 
   /**
-   * Pulls at most one generation.
+   * Pulls at most one snapshot generation from the leader.
    *
-   * @return the replica's newest generation, or null unless the dataset is live on another member
-   *     that is the current leader
+   * @return the replica's newest generation, or null if the dataset is not writable on another
+   *     member that is the current leader
    */
   @Nullable Generation sync(SyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.liveMember().equals(cluster.self)) {
-      return null; // The dataset stays live here until a new leader requests it.
+      // This member is the former leader, and keeps the dataset writable until a new leader
+      // requests the handover.
+      return null;
     }
     if (state.liveEpoch != 0) {
       state.liveEpoch = 0;
@@ -50,9 +52,9 @@ final class DatasetStandby {
   }
 
   /**
-   * Pulls the newest committed generation at an operator's request.
+   * Pulls the newest committed snapshot generation at an operator's request.
    *
-   * @param scheduleStep is called before the transfer, so that a regular step follows it
+   * @param scheduleStep schedules a regular replication cycle, which then runs after the transfer
    */
   Generation forcePull(Runnable scheduleStep) throws IOException {
     cluster.awaitReadBarrier();
@@ -65,7 +67,8 @@ final class DatasetStandby {
               + " pull");
     }
     scheduleStep.run();
-    // Pull twice, because the first pull may only complete an earlier generation.
+    // Pull up to twice, because the first pull may only finish the interrupted transfer of an older
+    // snapshot.
     for (int i = 0; i < 2; i++) {
       local.disk.recover(cluster.epoch());
       Generation held = sync(SyncMode.FORCED);

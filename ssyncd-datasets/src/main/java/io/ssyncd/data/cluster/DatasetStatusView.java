@@ -36,7 +36,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     return names;
   }
 
-  /** Returns whether the dataset is live on the current leader. */
+  /** Returns whether the dataset is writable on the current leader. */
   boolean isServing(String set) {
     DatasetCatalogue catalogue = cluster.catalogue(set);
     return catalogue != null
@@ -45,7 +45,10 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         && state(catalogue.liveMember(), set).filter(DatasetMemberStatus.State::live).isPresent();
   }
 
-  /** Returns whether the live dataset has nested mounts or subvolumes that are not replicated. */
+  /**
+   * Returns whether the leader's copy of the dataset has nested mounts or subvolumes that are not
+   * replicated.
+   */
   boolean isIncomplete(String set, DatasetCatalogue catalogue) {
     return cluster.isReachable(catalogue.liveMember())
         && state(catalogue.liveMember(), set)

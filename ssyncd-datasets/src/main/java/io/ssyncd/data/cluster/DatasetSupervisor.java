@@ -41,12 +41,14 @@ final class DatasetSupervisor {
   private static final long TICK_MS = 100;
 
   /**
-   * The timeout for each of the two phases of a planned handover: the successor's catch-up, and its
-   * going live.
+   * The timeout for each of the two phases of a leadership transfer: the successor first catches
+   * up, and then makes the datasets writable.
    */
   private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(60);
 
-  /** How long a stopping daemon waits for the next leader's first request. */
+  /**
+   * How long a stopping daemon waits for the next leader to be elected and to request the datasets.
+   */
   private static final Duration ELECTION_WAIT = Duration.ofSeconds(15);
 
   final DatasetClusterAccess cluster;
@@ -107,8 +109,8 @@ final class DatasetSupervisor {
   }
 
   /**
-   * Wakes a dataset's worker if the epoch or the list of generations has changed. Replica reports
-   * and this member's own commits do not wake it.
+   * Wakes a dataset's worker thread if the leader epoch or the list of snapshots has changed.
+   * Progress reports from standbys and this member's own snapshots do not wake the worker.
    */
   private void wakeIfChanged(String name, DatasetWorker loop, long epoch) {
     DatasetCatalogue now = cluster.catalogue(name);
@@ -183,8 +185,8 @@ final class DatasetSupervisor {
   }
 
   /**
-   * Lets the successor catch up while the datasets are still live on this member, so that little
-   * data remains to transfer during the handover.
+   * Lets the next leader catch up while the datasets are still writable on this member, so that
+   * little data remains to transfer during the leadership transfer.
    */
   void prepareSuccessor(String successor) throws IOException {
     long began = System.nanoTime();
@@ -247,7 +249,7 @@ final class DatasetSupervisor {
 
   /**
    * Stops all datasets after Raft has stopped. The transfer port stays open until the next leader
-   * has pulled the datasets that were live here, or a timeout expires.
+   * has pulled the datasets that were writable on this member, or a timeout expires.
    */
   void close() {
     loops.values().forEach(DatasetWorker::stopCycles);

@@ -12,8 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Pulls the newest reachable generation of a dataset to a new leader, and commits that the dataset
- * is live there. One instance covers all attempts of one failover.
+ * Moves a dataset to a new leader: pulls the newest snapshot from the reachable members, records
+ * the takeover in the Raft log, and makes the dataset writable. One instance covers all attempts of
+ * one failover.
  */
 final class DatasetTakeover {
   private static final Logger log = LoggerFactory.getLogger(DatasetTakeover.class);
@@ -29,8 +30,8 @@ final class DatasetTakeover {
   private final DatasetCatalogue catalogue;
 
   /**
-   * A separate throttle, so that a dataset that is live nowhere does not wait behind another
-   * dataset's full copy.
+   * The takeover has its own throttle, so that a dataset that no member currently serves does not
+   * wait behind another dataset's full transfer.
    */
   private final TransferThrottle throttle;
 
@@ -59,8 +60,8 @@ final class DatasetTakeover {
   }
 
   /**
-   * Performs the takeover and returns the new catalogue. The catalogue is committed before the
-   * dataset goes live, so a deposed leader cannot go live.
+   * Takes over the dataset and returns its updated catalogue. The takeover is committed to the Raft
+   * log before the dataset becomes writable, so a deposed leader cannot make its copy writable.
    */
   DatasetCatalogue run(long inEpoch) throws IOException {
     epoch = inEpoch;
@@ -88,13 +89,13 @@ final class DatasetTakeover {
     local.rewindToCommonAncestor(catalogue);
     newestLocal = wasHere ? local.lastTaken(catalogue) : newestCompleteLocally();
     if (newestLocal == null) {
-      // A full copy is slow, so pull it first, while the dataset is still live on the previous
-      // leader.
+      // This member has no replica and a full transfer is slow, so pull while the previous leader
+      // still serves the dataset.
       pullNewest();
     }
     if (!wasHere) {
-      // Send the request even if the previous leader has stopped Raft, because a stopping daemon
-      // waits for it.
+      // Request the dataset from the previous leader even if that member has left Raft, because a
+      // stopping daemon waits for this request.
       pull(catalogue.liveMember(), remote -> remote.requestRelease(epoch, catalogue));
     }
     pullNewest();
@@ -105,8 +106,9 @@ final class DatasetTakeover {
   }
 
   /**
-   * Returns the newest complete local generation. One pulled by an earlier attempt counts even if
-   * the catalogue lacks it, because its source may be gone.
+   * Returns the newest complete snapshot generation on this disk, or null. A snapshot that an
+   * earlier attempt pulled counts even if the Raft log does not list it, because the sending member
+   * may be gone.
    */
   private @Nullable Generation newestCompleteLocally() throws IOException {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
@@ -134,7 +136,7 @@ final class DatasetTakeover {
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {
-          // The snapshot is the same, but the offer has a newer confirmation time.
+          // The snapshot is the same, but the sender confirmed more recently that it is up to date.
           newestLocal = offered.generation();
         }
         return;
@@ -151,8 +153,8 @@ final class DatasetTakeover {
         if (System.nanoTime() - giveUpNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
-            // Fail once, so that another member can become leader. The next attempt goes live with
-            // older data rather than none.
+            // Fail the first attempt, so that another member can become leader. The next attempt
+            // serves older data rather than none.
             yieldedOnce = true;
             throw e;
           }

@@ -86,8 +86,8 @@ final class DatasetWorker {
   }
 
   /**
-   * Called when this member becomes the leader. The future completes when the dataset is live here,
-   * or immediately if its replication has not been started.
+   * Called when this member becomes the leader. The future completes when the dataset is writable
+   * on this member, or immediately if its replication has not been started.
    */
   CompletableFuture<Void> onPromoted(long epoch, WriteOrder.Fence fence) {
     CompletableFuture<Void> ready = leader.beginTerm(epoch, fence);
@@ -109,10 +109,10 @@ final class DatasetWorker {
   }
 
   /**
-   * Returns whether the dataset could go live on this member with current data, as of the last
+   * Returns whether this member could take over the dataset with up-to-date data, as of the last
    * replication cycle.
    *
-   * @param incomplete whether the live dataset has nested mounts or subvolumes that are not
+   * @param incomplete whether the leader's copy has nested mounts or subvolumes that are not
    *     replicated
    */
   Readiness readiness(DatasetCatalogue catalogue, boolean incomplete) {
@@ -120,16 +120,16 @@ final class DatasetWorker {
   }
 
   /**
-   * Called when the dataset is live on the current leader. This member may then try to go live
-   * again.
+   * Forgets that this member failed to take over the dataset, so that the member may try again.
+   * Called once the dataset is writable on the current leader.
    */
   void clearGoLiveFailure() {
     state.takeoverFailed = false;
   }
 
   /**
-   * Returns whether the dataset was live on this member and no newer leader has requested its
-   * release yet.
+   * Returns whether the dataset was last writable on this member and no newer leader has requested
+   * its handover yet.
    */
   boolean awaitsReleaseRequest() {
     DatasetCatalogue catalogue = cluster.catalogue(name);
@@ -159,13 +159,19 @@ final class DatasetWorker {
         });
   }
 
-  /** Queues {@link SnapshotOffers#offer}. */
+  /**
+   * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
+   * SnapshotOffers#offer}.
+   */
   Future<Optional<OfferedGeneration>> offer(
       String member, @Nullable Generation holds, @Nullable Generation toResume) {
     return submit(() -> offers.offer(member, holds, toResume));
   }
 
-  /** Queues {@link SnapshotOffers#release}. */
+  /**
+   * Queues a new leader's request to hand over the dataset on the dataset's thread. See {@link
+   * SnapshotOffers#release}.
+   */
   Future<Optional<OfferedGeneration>> release(long epoch, DatasetCatalogue catalogue) {
     return submit(() -> offers.release(epoch, catalogue));
   }
@@ -250,10 +256,8 @@ final class DatasetWorker {
     try {
       cluster.awaitReadBarrier();
     } catch (IOException e) {
-      log.debug(
-          "Dataset {}: replication is paused until there is a quorum.",
-          name,
-          e); // The missing quorum already has its own warning.
+      // Log at debug level only, because a separate warning already reports the missing quorum.
+      log.debug("Dataset {}: replication is paused until there is a quorum.", name, e);
       return MIN_RETRY_DELAY;
     }
     inspectDisk();
@@ -262,8 +266,8 @@ final class DatasetWorker {
       if (now != null) {
         long began = System.nanoTime();
         leader.commitSnapshot(now, SyncMode.ROUTINE);
-        // Followers expect one commit per interval. Even a slow disk gets a pause of a quarter of
-        // the interval.
+        // Followers expect one snapshot per interval, so subtract the time spent. Pause for at
+        // least a quarter of the interval, even if the disk is slow.
         Duration every = cluster.config.snapshotInterval();
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
@@ -284,13 +288,14 @@ final class DatasetWorker {
   private void inspectDisk() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
-      // An idle standby runs no other command that would reveal a missing program or disk.
+      // Check explicitly, because an idle standby runs no other command that would reveal a missing
+      // disk or a missing zfs or btrfs program.
       if (state.liveEpoch == 0 || state.failure != null) {
         local.disk.check();
       }
       local.disk.recover(catalogue.epoch());
-      // If an operator replaced the dataset while it was live, stay leader and wait for "ssyncdctl
-      // data start --force".
+      // If an operator replaced the writable dataset, still report that this member has data. The
+      // member then stays leader and waits for "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

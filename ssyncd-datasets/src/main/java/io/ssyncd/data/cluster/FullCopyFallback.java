@@ -11,8 +11,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Replaces an incremental transfer that keeps failing with a full one. Only failures of {@code zfs}
  * or {@code btrfs} count, because a full copy does not help with a broken connection or a full
- * disk. A {@link DatasetTakeover} does not use this fallback, because the dataset would be live on
- * no member during the copy. Not thread-safe.
+ * disk. A {@link DatasetTakeover} does not use this fallback, because no member would serve the
+ * dataset during the copy. Not thread-safe.
  */
 final class FullCopyFallback {
   /** The number of consecutive failures after which the next transfer is a full one. */
@@ -23,7 +23,7 @@ final class FullCopyFallback {
   private final String set;
   private int failures;
 
-  /** Pulls a generation from an offer. */
+  /** Transfers the offered snapshot to the local disk. */
   interface Transfer {
     void run(SnapshotOffer offer) throws IOException;
   }

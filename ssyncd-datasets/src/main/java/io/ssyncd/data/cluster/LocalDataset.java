@@ -36,8 +36,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the newest generation of the live dataset's history that is complete on this disk, or
-   * null if there is none.
+   * Returns the newest snapshot generation that is complete on this disk and is an ancestor of the
+   * leader's copy, or null if there is none.
    */
   @Nullable Generation newestComplete(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
@@ -49,8 +49,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns whether the data at the live location has the ID that the catalogue records for the
-   * live dataset.
+   * Returns whether this disk holds the writable copy of the dataset, by comparing its ID with the
+   * ID recorded in the Raft log.
    */
   boolean hasLiveDataset(DatasetCatalogue catalogue) throws IOException {
     return catalogue.liveId().equals(disk.liveId());
@@ -63,7 +63,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the generation that equals the live dataset. It is new only if the data has changed.
+   * Takes a snapshot if the data has changed, and returns the new or previous generation that
+   * equals the current data.
    */
   Generation snapshotIfChanged(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
     long nowMs = System.currentTimeMillis();
@@ -71,7 +72,8 @@ final class LocalDataset {
     Generation last = uncommittedGeneration(catalogue, held).orElse(catalogue.newest());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
-    // The last generation is incomplete if a child dataset was renamed or destroyed since.
+    // The previous snapshot is no longer complete if a child dataset has been renamed or destroyed
+    // since it was taken.
     boolean whole = held.contains(last.snapshot());
     if (whole && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
       return same;
@@ -91,8 +93,8 @@ final class LocalDataset {
   }
 
   /**
-   * Takes the live dataset offline for a new leader. Returns its final generation, or null if this
-   * disk has none.
+   * Takes the writable dataset offline, so that a new leader can take it over. Returns its final
+   * snapshot generation, or null if this disk has none.
    */
   @Nullable Generation release(DatasetCatalogue catalogue) throws IOException {
     if (!hasLiveDataset(catalogue)) {
@@ -116,16 +118,16 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the last generation that this member took while the dataset was live here, whether
-   * committed or not.
+   * Returns the last snapshot generation that this member took as the leader, even if it was never
+   * committed to the Raft log.
    */
   @Nullable Generation lastTaken(DatasetCatalogue catalogue) throws IOException {
     return uncommittedGeneration(catalogue, disk.snapshots()).orElse(newestComplete(catalogue));
   }
 
   /**
-   * Takes any dataset at the live location offline. Its remaining changes are saved in a snapshot
-   * that is not recorded in the catalogue.
+   * Takes offline any dataset that occupies the path of the writable copy. Changes since its last
+   * snapshot are saved in a local snapshot that is not replicated.
    */
   void vacateLiveLocation(DatasetCatalogue catalogue) throws IOException {
     if (disk.liveId() == null) {
@@ -133,8 +135,8 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveId()
-        // If the live location is empty now, the driver found unrelated data there and made it a
-        // preserved copy.
+        // A dataset remains only if it is the replicated one. The driver has already moved any
+        // unrelated dataset into a preserved copy.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
@@ -147,8 +149,8 @@ final class LocalDataset {
   }
 
   /**
-   * Rewinds the replica to its last generation that is an ancestor of the live dataset. Later data
-   * becomes a preserved copy.
+   * Rolls the replica back to the last snapshot that it shares with the leader's history. Later
+   * local data is moved into a preserved copy instead of being deleted.
    */
   void rewindToCommonAncestor(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
@@ -160,8 +162,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns whether a snapshot is an ancestor of the live dataset. The name must match too, because
-   * btrfs snapshots with different contents can share an ID.
+   * Returns whether a snapshot is an ancestor of the leader's copy. Both ID and name must match,
+   * because btrfs snapshots with different contents can share an ID.
    */
   private static boolean isInLineage(DatasetSnapshot held, DatasetCatalogue catalogue) {
     return catalogue
@@ -171,8 +173,8 @@ final class LocalDataset {
   }
 
   /**
-   * Prepares a complete generation to become the live dataset, and returns the ID that the live
-   * dataset will have.
+   * Prepares a complete snapshot generation to become the writable dataset, and returns the ID that
+   * the writable dataset will have.
    */
   String prepare(Generation from, DatasetCatalogue catalogue) throws IOException {
     rewind(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
@@ -221,11 +223,11 @@ final class LocalDataset {
   }
 
   /**
-   * If free space is below {@code min-free}, deletes one old generation and throws, so that no new
-   * generation is added.
+   * Checks the free disk space. Below {@code data.min-free}, deletes one old snapshot and throws,
+   * so that no new snapshot is added.
    *
-   * @param reachable selects the members whose incremental bases are kept, to spare them a full
-   *     copy
+   * @param reachable selects the members whose base snapshots are kept, so that those members need
+   *     no full transfer
    */
   void requireSpace(DatasetCatalogue catalogue, Predicate<String> reachable) throws IOException {
     DatasetDriver.DiskStatus facts = disk.diskStatus();
@@ -263,8 +265,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the newest snapshot if it was taken but never committed. Its creation time is unknown,
-   * so it gets the time of the previous generation.
+   * Returns the newest local snapshot if it was never committed to the Raft log. Its creation time
+   * is unknown, so the time of the previous snapshot is used.
    */
   private static Optional<Generation> uncommittedGeneration(
       DatasetCatalogue catalogue, List<DatasetSnapshot> held) {

@@ -4,10 +4,11 @@ import io.ssyncd.data.DatasetDriver;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds what this member knows about its own copy of one dataset.
+ * Holds the state of this member's copy of one dataset.
  *
- * <p>Only the dataset's thread writes the fields, unless a field says otherwise. Any thread may
- * read them. There is no lock, so two reads may see different steps.
+ * <p>Only the dataset's thread writes the fields, unless a field's comment names another writer.
+ * Any thread may read them. There is no lock, so two reads may reflect different replication
+ * cycles.
  */
 final class LocalDatasetState {
   /** The error of the last replication step, or null if that step succeeded. */
@@ -16,22 +17,29 @@ final class LocalDatasetState {
   /** The driver's most recent report about the disk. */
   volatile DatasetDriver.DiskStatus diskStatus = DatasetDriver.DiskStatus.UNKNOWN;
 
-  /** Whether the live dataset or a complete replica is here. It is true until the first check. */
+  /**
+   * Whether this member has the writable dataset or a complete replica. Assumed true until the disk
+   * is first checked.
+   */
   volatile boolean hasData = true;
 
   /** Whether the disk has been checked at least once, successfully or not. */
   volatile boolean inspected;
 
   /**
-   * Whether the dataset failed to go live here. The tick thread clears the flag only when the
-   * dataset is live on some member, because leadership would otherwise rotate endlessly.
+   * Whether this member failed to make the dataset writable after becoming leader. The supervisor's
+   * thread clears the flag only once a leader serves the dataset, because leadership would
+   * otherwise rotate endlessly among failing members.
    */
   volatile boolean takeoverFailed;
 
-  /** The epoch in which the dataset went live here, or 0 while it is not live. */
+  /**
+   * The leader epoch in which the dataset became writable on this member, or 0 while it is not
+   * writable here.
+   */
   volatile long liveEpoch;
 
-  /** The newest epoch to whose leader this member has released the dataset. */
+  /** The epoch of the most recent leader to which this member has handed over the dataset. */
   volatile long releasedToEpoch;
 
   /** Returns the summary that this member publishes to the other members. */

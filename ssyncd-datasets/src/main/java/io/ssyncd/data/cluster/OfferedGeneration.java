@@ -4,7 +4,7 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.SnapshotOffer;
 
 /**
- * A generation that is complete on some member, together with the offer from which it can be
- * pulled.
+ * A complete snapshot generation on some member, together with the handle through which its data
+ * can be pulled.
  */
 record OfferedGeneration(Generation generation, SnapshotOffer offer) {}

@@ -13,17 +13,19 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client for a dataset on another balancer. A request is {@code format u8 | kind u8 | set |
- * arguments}, and a response begins with {@code format u8}. A question mark denotes an optional
- * field.
+ * Sends requests about one dataset to another balancer. A request consists of the format version
+ * (u8), the request type (u8), the dataset name and the arguments. A response begins with the
+ * format version.
  *
  * <ul>
- *   <li>OFFER takes {@code held generation? | generation to resume?} and returns {@code
- *       generation?}, followed by its parts if present.
- *   <li>RELEASE takes {@code epoch i64 | catalogue} and returns the same as OFFER.
- *   <li>SNAPSHOT returns {@code generation | incomplete u8}; release 1.0.0 omits the flag.
- *   <li>SEND takes {@code path | base | token} and returns the raw stream from the last offer,
- *       without a format byte.
+ *   <li>OFFER takes the requester's newest snapshot generation and a generation whose transfer
+ *       should be resumed, both optional. It returns a newer generation and its parts, if there is
+ *       one.
+ *   <li>RELEASE takes the new leader's epoch (i64) and catalogue, and returns the same as OFFER.
+ *   <li>SNAPSHOT returns the newest generation and a flag (u8) for unreplicated nested data.
+ *       Release 1.0.0 omits the flag.
+ *   <li>SEND takes a path, a base snapshot and a resume token. It returns the raw send stream of
+ *       the last offered generation, without a format version.
  * </ul>
  */
 final class RemoteDatasetClient implements AutoCloseable {
@@ -53,8 +55,8 @@ final class RemoteDatasetClient implements AutoCloseable {
   }
 
   /**
-   * Reports the generation that this member holds, and returns an offer if the other member has a
-   * newer one.
+   * Reports this member's newest snapshot generation to the other member, and returns a newer
+   * generation that can be pulled, if any.
    *
    * @param toResume a generation whose interrupted transfer should be finished, if the other member
    *     still has it
@@ -70,14 +72,17 @@ final class RemoteDatasetClient implements AutoCloseable {
             }));
   }
 
-  /** Reports the generation that this member holds, and ignores any offer in the response. */
+  /**
+   * Reports this member's newest snapshot generation to the other member, without pulling a newer
+   * one.
+   */
   void reportHeldGeneration(Generation holds) throws IOException {
     var unused = requestOffer(holds, null);
   }
 
   /**
    * Requests the previous leader to take the dataset offline for the leader of {@code epoch}.
-   * Returns an offer of the final generation.
+   * Returns the previous leader's final snapshot generation, if any, ready to be pulled.
    */
   Optional<OfferedGeneration> requestRelease(long epoch, DatasetCatalogue catalogue)
       throws IOException {

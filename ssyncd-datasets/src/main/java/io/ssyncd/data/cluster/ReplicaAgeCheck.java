@@ -38,7 +38,10 @@ final class ReplicaAgeCheck {
 
   private long confirmedNanos;
 
-  /** The generation that this member holds while it waits for a newer one. */
+  /**
+   * The replica's snapshot generation while the leader has a newer one; null while the replica is
+   * up to date or missing.
+   */
   private @Nullable GenerationName outdated;
 
   private long behindNanos;
@@ -93,8 +96,8 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Compare timestamps only if several generations are missing. A single one may carry a
-      // timestamp from another leader's clock.
+      // Compare timestamps only if the replica is several snapshots behind. If it is one behind,
+      // the two timestamps may come from the clocks of different leaders.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.confirmedMs() - held.confirmedMs()

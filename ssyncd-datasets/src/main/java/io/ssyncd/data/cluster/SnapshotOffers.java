@@ -28,8 +28,9 @@ final class SnapshotOffers {
   }
 
   /**
-   * Serves {@link RemoteDatasetClient#requestOffer}. The leader commits the offer first, so that
-   * the snapshot is not pruned during the transfer.
+   * Returns a snapshot generation that is newer than the requesting member's, if any. The leader
+   * first records the planned transfer in the Raft log, so that the snapshot is not pruned during
+   * the transfer.
    *
    * @param held the newest generation that the requesting member has
    * @param preferred a generation whose transfer the requesting member wants to resume
@@ -57,10 +58,11 @@ final class SnapshotOffers {
   }
 
   /**
-   * Serves {@link RemoteDatasetClient#requestRelease}: takes the live dataset offline and offers
-   * its final snapshot.
+   * Takes the writable dataset offline at a new leader's request, and returns its final snapshot
+   * for that leader to pull.
    *
-   * @param catalogue the new leader's catalogue, because this member may have stopped Raft already
+   * @param catalogue the new leader's copy of the dataset's replicated metadata, needed because
+   *     this member may have stopped Raft already
    */
   Optional<OfferedGeneration> release(long epoch, DatasetCatalogue catalogue) throws IOException {
     leader.awaitApplicationsStopped(() -> epoch < cluster.epoch());

@@ -69,9 +69,10 @@ final class BtrfsDriver implements DatasetDriver {
   private @Nullable TakenSnapshot lastTaken;
 
   /**
-   * The result of {@link #takeSnapshot}.
+   * A snapshot that {@link #takeSnapshot} took.
    *
-   * @param equalTo the snapshot's base if it has no changes, else the snapshot itself
+   * @param equalTo the name of the previous snapshot if the data had not changed; otherwise this
+   *     snapshot's own name
    */
   private record TakenSnapshot(GenerationName name, GenerationName equalTo, long transaction) {}
 
@@ -126,9 +127,9 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Turns snapshots with an inherited received UUID into preserved copies. Release 1.0.0 gave all
-   * snapshots of a received subvolume the same ID. They can be neither sent nor distinguished, so
-   * no other member is known to have their data.
+   * Moves snapshots that inherited their btrfs "received UUID" out of replication into preserved
+   * copies. Release 1.0.0 gave all snapshots of a received subvolume the same UUID. Such snapshots
+   * can be neither sent nor distinguished, so their data may exist on no other member.
    */
   private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -263,8 +264,8 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
-    // Clear the live location now, so that a failure occurs before the takeover is committed to the
-    // Raft log.
+    // Clear the path of the writable subvolume now, so that any failure occurs before the takeover
+    // is committed to the Raft log.
     clearLiveLocation(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;
@@ -314,9 +315,9 @@ final class BtrfsDriver implements DatasetDriver {
     if (base.equals(part.id())) {
       return;
     }
-    preservedCopies.preserve(
-        snapshotPath(name),
-        epoch); // An existing snapshot with this name comes from an earlier cluster.
+    // Any existing snapshot with this name is left over from an earlier cluster, so it is preserved
+    // rather than overwritten.
+    preservedCopies.preserve(snapshotPath(name), epoch);
     snapshotInfoCache.remove(name);
     try {
       receive(name, from, base);
@@ -346,8 +347,8 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Creates a snapshot while a marker file flags it as incomplete. A received UUID does not prove
-   * completeness, because it reaches the disk before the data.
+   * Creates a snapshot while a marker file flags it as incomplete. The btrfs "received UUID" cannot
+   * serve as that marker, because btrfs writes the UUID to disk before the data.
    */
   private void createAtomically(GenerationName name, Creation creation) throws IOException {
     if (Files.exists(

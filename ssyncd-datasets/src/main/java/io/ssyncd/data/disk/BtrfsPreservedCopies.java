@@ -84,8 +84,8 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Moves snapshots, given oldest first, into one preserved copy. The newest snapshot gets the
-   * copy's name; older ones get a suffix.
+   * Moves snapshots, given oldest first, into one preserved copy. The newest snapshot is renamed to
+   * the name of that copy, and each older one to the same name plus a suffix.
    */
   void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {

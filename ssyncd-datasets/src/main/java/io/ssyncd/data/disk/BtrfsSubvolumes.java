@@ -54,7 +54,8 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // Snapshots also inherit "Receive transid". btrfs-progs has printed this field since 5.14.2.
+    // A snapshot inherits "Receive transid" along with the received UUID. btrfs-progs prints this
+    // field only since version 5.14.2.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),

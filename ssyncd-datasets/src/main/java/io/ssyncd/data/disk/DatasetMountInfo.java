@@ -96,8 +96,9 @@ final class DatasetMountInfo {
   }
 
   /**
-   * Compares the mountinfo of this process with that of the host. Mounts are hidden if this
-   * process's root is a separate slave mount, which receives mount events but propagates none.
+   * Returns whether this process's mounts are invisible to the host, given the mountinfo files of
+   * both. That is the case if this process's root is a separate slave mount, which receives mount
+   * events but propagates none.
    */
   static boolean areMountsHiddenFromHost(String own, String host) {
     return own.lines()

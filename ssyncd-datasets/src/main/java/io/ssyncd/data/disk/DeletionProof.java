@@ -51,9 +51,10 @@ final class DeletionProof {
   }
 
   /**
-   * Returns the proof for data that equals a snapshot which stays on this disk.
+   * Returns a proof that data may be deleted because it equals a snapshot which stays on this disk.
    *
-   * @param differs the result of comparing the two after the last possible write
+   * @param differs whether the data differed from that snapshot after the last possible write; true
+   *     makes the proof invalid
    */
   static DeletionProof duplicate(String subject, boolean differs) {
     return new DeletionProof(subject, List.of())
@@ -61,8 +62,8 @@ final class DeletionProof {
   }
 
   /**
-   * Returns the proof for the remains of an incomplete transfer or snapshot. That data was never
-   * live, and its source still has it.
+   * Returns a proof that the remains of an incomplete transfer or snapshot may be deleted. No
+   * application ever wrote to that data, and its source still has it.
    */
   static DeletionProof incomplete(String subject) {
     return new DeletionProof(subject, List.of());
@@ -74,7 +75,10 @@ final class DeletionProof {
         .unless(!name.contains("#"), "it is not a ZFS bookmark");
   }
 
-  /** Adds a reason to keep the data if the condition is true. */
+  /**
+   * Returns this proof if the condition is false. Otherwise returns an invalid proof with the given
+   * reason to keep the data.
+   */
   DeletionProof unless(boolean condition, String reasonToKeep) {
     return condition ? unless(List.of(reasonToKeep)) : this;
   }

@@ -39,12 +39,15 @@ class FileSystemCommand {
   private static final int MAX_STDERR_BYTES = 600;
   private static final int MAX_BUSY_ATTEMPTS = 6;
 
-  /** A command that transfers no stream is killed after this many minutes. */
+  /**
+   * The timeout in minutes for a command that does not send or receive a snapshot stream. The
+   * command is killed when the timeout expires.
+   */
   private static final long TIMEOUT_MINUTES = 10;
 
   /**
-   * Classifies failures by their error message, because all of them exit with code 1. The
-   * classification only determines what is tried next.
+   * Maps each failure reason to the error messages of zfs and btrfs that indicate it, because these
+   * programs exit with code 1 for every failure. The reason only determines how the caller retries.
    */
   private static final Map<Reason, Pattern> ERROR_PATTERNS =
       new TreeMap<>(
@@ -208,7 +211,8 @@ class FileSystemCommand {
   }
 
   /**
-   * Finds an executable in the PATH, and rejects it if its permissions would be unsafe for a hook.
+   * Finds an executable in the PATH. Rejects the file if its permissions would let an untrusted
+   * user replace it, using the same check as for hook scripts.
    */
   private static String trustedPath(String program) throws DatasetException {
     String search = Objects.requireNonNullElse(System.getenv("PATH"), "/usr/sbin:/usr/bin");

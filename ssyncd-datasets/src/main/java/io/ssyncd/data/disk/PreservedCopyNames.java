@@ -16,7 +16,10 @@ record PreservedCopyNames(String set) {
     return firstUnusedName(set + ".lost-" + epoch, taken);
   }
 
-  /** Returns an unused name for a child dataset that was removed from the live dataset. */
+  /**
+   * Returns an unused name under which a standby keeps a child dataset that has been deleted on the
+   * leader.
+   */
   String newRemovedChildName(long epoch, Collection<String> taken) {
     return firstUnusedName(set + ".gone-" + epoch, taken);
   }

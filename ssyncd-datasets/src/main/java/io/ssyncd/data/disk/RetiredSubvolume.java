@@ -14,16 +14,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Disposes of a formerly live subvolume. btrfs deletes a subvolume even while it is being written,
- * and not every writer can be detected. The subvolume is therefore first made read-only and
- * quarantined as {@code www.retired-TRANSACTION}, where it shares all data with its last snapshot.
- * Files that were already open can still be written; the subvolume then becomes a preserved copy
+ * Safely deletes a subvolume that was writable while this member was the leader. btrfs deletes a
+ * subvolume even while it is being written, and not every writer can be detected. The subvolume is
+ * therefore first made read-only and quarantined as {@code www.retired-TRANSACTION}. If an already
+ * open file is still written during the quarantine, the subvolume is kept as a preserved copy
  * instead of being deleted.
  */
 final class RetiredSubvolume {
   /**
-   * How long a retired subvolume is kept before deletion. This is well above the 30 s for which
-   * Linux keeps dirty pages by default.
+   * How long the formerly writable subvolume is kept before deletion, so that late writes are
+   * detected. The time is well above the 30 s for which Linux keeps dirty pages by default.
    */
   static final Duration QUARANTINE = Duration.ofMinutes(10);
 
@@ -35,7 +35,10 @@ final class RetiredSubvolume {
   private final String prefix;
   private final Pattern naming;
 
-  /** The start of the quarantine. A restart of the daemon restarts the quarantine. */
+  /**
+   * The {@code System.nanoTime()} at which the waiting period before deletion began. A restart of
+   * the daemon restarts that period.
+   */
   private long retiredNanos = System.nanoTime();
 
   RetiredSubvolume(
@@ -79,8 +82,9 @@ final class RetiredSubvolume {
   }
 
   /**
-   * Turns each retired subvolume into a preserved copy if it has changed, or deletes it if its
-   * quarantine is over.
+   * Checks each formerly writable subvolume that awaits deletion. Keeps the subvolume as a
+   * preserved copy if it has changed since its last snapshot, or deletes it if the waiting period
+   * is over.
    */
   void checkQuarantine(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();

@@ -31,7 +31,10 @@ final class SubvolumeUsers {
   private final long subvolumeId;
   private final List<KernelFileWriters.KernelWriter> loopDevices;
 
-  /** The mount tables that were searched. All processes of a namespace share one. */
+  /**
+   * The contents of the mount tables already searched, so that a table shared by all processes of a
+   * namespace is searched only once.
+   */
   private final Set<String> searchedMountTables = new HashSet<>();
 
   private SubvolumeUsers(Path subvolume, long subvolumeId) throws IOException {

@@ -47,8 +47,9 @@ record ZfsDatasetInfo(
    * A ZFS snapshot or bookmark.
    *
    * @param name the full name, such as {@code tank/www@ssyncd-7-812}
-   * @param targetPath the path of its dataset in this generation; see {@link ZfsReplicaLayout}
-   * @param held whether it has a {@code zfs hold}
+   * @param targetPath the path below the top dataset to which the received dataset must be renamed;
+   *     null if not recorded; see {@link ZfsReplicaLayout}
+   * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(
       String name, String guid, long transaction, @Nullable String targetPath, boolean held) {

@@ -10,7 +10,10 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Discards the remains of incomplete transfers, and finds the reasons to keep a ZFS dataset. */
+/**
+ * Discards the remains of incomplete ZFS transfers, and checks whether a ZFS dataset has
+ * unreplicated data that must not be destroyed.
+ */
 final class ZfsDeletion {
   private static final Logger log = LoggerFactory.getLogger(ZfsDeletion.class);
 
@@ -36,8 +39,9 @@ final class ZfsDeletion {
   }
 
   /**
-   * Destroys the received datasets that were never moved into the replica. If any has data from
-   * another source, they become a preserved copy instead.
+   * Destroys the received datasets that were never moved from the staging area into the replica. If
+   * any of them has data that did not come from an interrupted transfer, all are kept as a
+   * preserved copy instead.
    */
   void discardIncoming(long epoch) throws IOException {
     if (!pool.exists(pool.incoming)) {
@@ -93,8 +97,8 @@ final class ZfsDeletion {
   }
 
   /**
-   * Returns the reasons why a dataset may have data that its last generation lacks. That includes
-   * its intent log and the later snapshots of other tools.
+   * Returns the reasons why a dataset may have data that its last ssyncd snapshot lacks. Such data
+   * can also be in the ZFS intent log or in later snapshots of other tools.
    */
   List<String> findUnsnapshottedChanges(ZfsDatasetInfo part) throws IOException {
     List<SnapshotOrBookmark> ours = part.managedSnapshots();
@@ -137,8 +141,9 @@ final class ZfsDeletion {
   }
 
   /**
-   * Returns a reason for each snapshot that does not come from an interrupted transfer. The top
-   * dataset is received last, so any generation that it has was transferred completely.
+   * Returns a reason to keep each snapshot that does not come from an interrupted transfer. A
+   * transfer was complete if the replica's top dataset has the snapshot, because the top dataset is
+   * received last.
    */
   private static List<String> reasonsNotFromPartialTransfer(
       List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> copy) {

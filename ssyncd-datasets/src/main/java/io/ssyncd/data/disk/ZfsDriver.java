@@ -33,7 +33,10 @@ final class ZfsDriver implements DatasetDriver {
   private final FileSystemCommand zfs;
   private final ZfsReplicaLayout layout;
 
-  /** The latest snapshot that this driver took, if it equals its base; else null. */
+  /**
+   * The latest snapshot that this driver took, if its data equals that of the previous snapshot;
+   * otherwise null.
+   */
   private ZfsPruning.@Nullable Duplicate duplicate;
 
   ZfsDriver(Dataset set, FileSystemCommand zfs) {
@@ -175,7 +178,8 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // If the replica exists, the dataset at the live location must be an unrelated one.
+    // The replicated dataset is renamed between the replica name and the live name. If both names
+    // exist, the live name must belong to an unrelated dataset.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :
@@ -197,8 +201,8 @@ final class ZfsDriver implements DatasetDriver {
       }
     } catch (DatasetException e) {
       for (ZfsDatasetInfo part :
-          // Mount the child again, because its files would otherwise be written into its parent
-          // dataset.
+          // Remount the child datasets after the failure, because new files would otherwise be
+          // written into their parent dataset.
           unmounted) {
         zfs.run("mount", part.name());
       }
@@ -344,8 +348,8 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   /**
-   * Sets {@code canmount=noauto}, so that a booting host mounts nothing before the Raft log
-   * confirms where the dataset is live.
+   * Sets {@code canmount=noauto}, so that a booting host does not mount the dataset before the Raft
+   * log confirms which member holds the writable copy.
    */
   private void disableAutomaticMount(List<ZfsDatasetInfo> parts) throws IOException {
     for (ZfsDatasetInfo part : parts) {

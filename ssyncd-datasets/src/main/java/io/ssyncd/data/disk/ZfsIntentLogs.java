@@ -28,8 +28,8 @@ final class ZfsIntentLogs {
   private final FileSystemCommand umount = new FileSystemCommand(List.of("umount"));
 
   /**
-   * The GUIDs of the datasets whose intent logs were replayed. Memory suffices, because a host
-   * crash also ends this process.
+   * The GUIDs of the datasets whose intent logs were replayed. The set need not be persisted,
+   * because only a host crash leaves a new log to replay, and a crash also restarts this process.
    */
   private final Set<String> replayed = ConcurrentHashMap.newKeySet();
 
@@ -87,8 +87,8 @@ final class ZfsIntentLogs {
   }
 
   /**
-   * Removes the temporary mounts of an interrupted replay, which would be mistaken for the mounts
-   * of a live dataset.
+   * Unmounts the temporary mounts left by an interrupted intent log replay, because they would be
+   * mistaken for the mounts of a dataset in use.
    */
   void unmountLeftovers() throws IOException {
     for (Mount each : pool.mounts.read()) {

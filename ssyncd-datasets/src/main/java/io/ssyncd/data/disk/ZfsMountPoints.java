@@ -29,7 +29,7 @@ final class ZfsMountPoints {
   private final List<Mount> mounts;
   private final List<MountPoint> points = new ArrayList<>();
 
-  /** The path at which a dataset is mounted when it is live, with symbolic links resolved. */
+  /** The path at which a dataset is mounted on the leader, with symbolic links resolved. */
   private record MountPoint(ZfsDatasetInfo part, Path path) {}
 
   /** Determines the mount points of the replica, or of the live dataset if there is no replica. */

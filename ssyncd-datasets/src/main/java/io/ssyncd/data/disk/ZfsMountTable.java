@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The mount table and files as the {@code zfs} command sees them.
+ * Gives access to the mount table and the files of the mount namespace in which the {@code zfs}
+ * command runs.
  *
- * @param process the {@code /proc} directory of a process in the same mount namespace as that
- *     command
+ * @param process the {@code /proc} directory of a process in that namespace
  */
 record ZfsMountTable(Path process) {
   static final ZfsMountTable CURRENT_PROCESS = new ZfsMountTable(Path.of("/proc/self"));

@@ -14,13 +14,13 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Offers a generation in this host's ZFS pool. Names from a remote request are never passed to a
- * command.
+ * Sends one snapshot generation from this host's ZFS pool to another member. For security, names
+ * from a remote request are never passed to a command.
  */
 final class ZfsOffer implements SnapshotOffer {
   /**
-   * The offered property that marks a dataset as encrypted, so that the receiver must not store it
-   * unencrypted.
+   * The name of the property by which the sender marks a dataset as encrypted, so that the receiver
+   * refuses to store it unencrypted.
    */
   static final String ENCRYPTED = "encrypted";
 

@@ -33,22 +33,29 @@ import org.slf4j.LoggerFactory;
  */
 final class ZfsPool {
   /**
-   * The snapshot property that stores {@link SnapshotOrBookmark#targetPath}, prefixed with a dot.
+   * The ZFS user property on a received snapshot that stores the path to which its dataset must be
+   * renamed. The value is prefixed with a dot. See {@link SnapshotOrBookmark#targetPath}.
    */
   static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 
-  /** The property of the {@link #incoming} dataset that names a completely received generation. */
+  /**
+   * The ZFS user property on the staging dataset {@link #incoming} that names the snapshot
+   * generation whose transfer has completed.
+   */
   static final String COMPLETE_PROPERTY = "ssyncd:complete";
 
-  /** The name of a snapshot that exists only for a comparison. No listing includes it. */
+  /**
+   * The name of the temporary snapshot that is taken to detect whether a dataset has changed. This
+   * class omits it from snapshot lists.
+   */
   static final String PROBE_SNAPSHOT = "ssyncd-probe";
 
   /** The size of a ZFS send stream that has only a begin and an end record. */
   private static final long EMPTY_STREAM_BYTES = 624;
 
   /**
-   * A {@code written} value up to this size may be only ZFS's own bookkeeping rather than a real
-   * change.
+   * The value of the ZFS property {@code written} above which a dataset has certainly changed. A
+   * smaller value may be caused by ZFS's own bookkeeping.
    */
   private static final long CERTAIN_CHANGE_BYTES = 1 << 20;
 
@@ -134,7 +141,10 @@ final class ZfsPool {
     return guid(dataset) != null;
   }
 
-  /** Returns the names of the direct children of {@link #copies}. */
+  /**
+   * Returns the names of the direct children of {@link #copies}, the parent dataset of all replicas
+   * and preserved copies.
+   */
   List<String> childNamesInCopies() throws IOException {
     return cachedQueryIfExists(
             List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))

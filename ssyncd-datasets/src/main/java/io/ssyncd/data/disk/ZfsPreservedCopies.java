@@ -84,7 +84,9 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.takenNames());
     String item = null;
     for (String name :
-        taken) { // Reuse the entry of an earlier attempt that was interrupted before the rename.
+        // Reuse the marker dataset of an earlier attempt that was interrupted before it renamed the
+        // files.
+        taken) {
       if (pool.copyNames.matches(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
           && !exists(hiddenSiblingPath(path, name))) {
@@ -162,8 +164,8 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Returns the directory that belongs to a preserved copy, if any. The property is ignored unless
-   * the directory is named after the copy.
+   * Returns the directory of moved files that belongs to a preserved copy, if any. The path is
+   * stored in a ZFS property, and is trusted only if the directory is named after the copy.
    */
   private Optional<String> preservedDirectory(String name) throws IOException {
     String dataset = pool.copies + "/" + name;

@@ -31,7 +31,7 @@ final class ZfsPruning {
   /** The snapshots that have clones, such as preserved copies. */
   private final Set<String> origins;
 
-  /** A snapshot of the live dataset that was found to equal its base. */
+  /** A new snapshot whose data was found to equal that of the previous snapshot, {@code base}. */
   record Duplicate(GenerationName name, GenerationName base) {}
 
   /**
@@ -47,7 +47,10 @@ final class ZfsPruning {
     this.origins = pool.cloneOrigins();
   }
 
-  /** See {@link io.ssyncd.data.DatasetDriver#prune}. */
+  /**
+   * Destroys the obsolete snapshot generations, and leaves bookmarks for those that other members
+   * need as incremental bases. See {@link io.ssyncd.data.DatasetDriver#prune}.
+   */
   void run(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
     if (tree.isEmpty()) {
       return;
@@ -103,8 +106,8 @@ final class ZfsPruning {
   }
 
   /**
-   * Returns the deletion proof for a generation that only child datasets have, but not the top
-   * dataset.
+   * Returns the evidence that a snapshot generation may be deleted, for a generation that exists
+   * only on child datasets and not on the top dataset.
    */
   private DeletionProof supersededProof(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
@@ -113,8 +116,8 @@ final class ZfsPruning {
   }
 
   /**
-   * Destroys a child that was removed from the live dataset. If the child has unreplicated data, it
-   * becomes a preserved copy instead.
+   * Destroys the local replica of a child dataset that was deleted on the leader. If the replica
+   * has unreplicated data, it is kept as a preserved copy instead.
    */
   private void destroyRemovedChild(List<ZfsDatasetInfo> parts) throws IOException {
     String top = parts.get(0).name();

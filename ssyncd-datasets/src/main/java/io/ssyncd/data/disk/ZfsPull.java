@@ -42,8 +42,8 @@ final class ZfsPull {
   private static final int MAX_ATTEMPTS = 4;
 
   /**
-   * Once this many former replicas are preserved, a failing incremental transfer is no longer
-   * replaced by a full copy.
+   * The maximum number of former replicas kept as preserved copies. At this limit, a failing
+   * incremental transfer is no longer replaced by a full transfer, which could fill the pool.
    */
   private static final int MAX_REPLACED_COPIES = 2;
 
@@ -128,8 +128,8 @@ final class ZfsPull {
    * Destroys the new datasets and partial streams of generations whose transfer never completed.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // Pending renames must finish first, because until then the incoming dataset can contain parts
-    // of the replica.
+    // Pending renames must finish first, because until then the staging dataset that is destroyed
+    // below can contain parts of the replica.
     new ZfsReplicaLayout(pool).completePendingChanges(epoch);
     ZfsDeletion deletion = new ZfsDeletion(pool);
     for (ZfsDatasetInfo part : interruptedReceives(pool)) {
@@ -158,8 +158,8 @@ final class ZfsPull {
         new ZfsReceive(pool, from, rest).receiveIncremental(part);
       } catch (
           DatasetException
-              // Restart only if zfs send or zfs receive failed. After a broken connection, the
-              // transfer is resumed again.
+              // Only a failure of zfs send or zfs receive restarts the transfer. A broken
+              // connection throws another exception, and the transfer is resumed later.
               e) {
         log.warn(
             "Cannot resume the transfer of {}. Restarting it from the beginning: {}",

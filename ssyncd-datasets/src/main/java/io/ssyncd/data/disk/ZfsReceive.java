@@ -70,8 +70,8 @@ final class ZfsReceive {
       receiveFull(target.name());
       return;
     }
-    // Replay the intent log first. If it contains writes, ZFS then rejects the stream instead of
-    // discarding them.
+    // Replay the ZFS intent log first. If the log contains writes, ZFS then rejects the incoming
+    // stream instead of silently discarding those writes.
     pool.intentLogs.replayOnce(target);
     try {
       pool.zfs.runWithInput(

@@ -94,8 +94,8 @@ final class ZfsReplicaLayout {
   }
 
   /**
-   * Renames the datasets of a received generation to their final paths, and moves all other
-   * datasets out of the replica.
+   * Renames the received datasets of a snapshot generation to their final paths in the replica, and
+   * moves all other datasets out of the replica.
    *
    * @param places maps each dataset's current name to its path in the replica
    */
@@ -158,8 +158,8 @@ final class ZfsReplicaLayout {
   }
 
   /**
-   * Moves every dataset out of the replica unless the dataset and all of its ancestors are already
-   * at their final paths.
+   * Moves out of the replica every dataset that is not at its target path, or that has an ancestor
+   * which is not.
    */
   private void moveOutMisplacedParts(GenerationName name, long epoch) throws IOException {
     Set<String> staying = new HashSet<>(Set.of(pool.copies));
@@ -188,8 +188,9 @@ final class ZfsReplicaLayout {
   }
 
   /**
-   * Moves out a child dataset that the live dataset no longer has. Snapshot retention deletes it
-   * later, unless it has local changes and becomes a preserved copy.
+   * Moves a child dataset that was deleted on the leader out of the replica. Snapshot pruning
+   * deletes the child later. If the child has local changes, it is kept as a preserved copy
+   * instead.
    */
   private void retireRemovedChild(ZfsDatasetInfo top, long epoch) throws IOException {
     for (ZfsDatasetInfo part : pool.listTree(top.name())) {

@@ -13,13 +13,13 @@ import javax.net.ssl.SSLSocket;
 /**
  * A connection on the dataset port, which carries one request and its response at a time.
  *
- * <pre>
- * question: length i32 | bytes
- * answer:   chunk* | (-1 i32, length of all i64  or  -2 i32, refused u8, text)
- * chunk:    length i32 up to 64 KiB | bytes; an empty one says "still at it"
- * </pre>
- *
- * An empty chunk is a keep-alive.
+ * <ul>
+ *   <li>A request is a length (i32) followed by that many bytes.
+ *   <li>A response is a sequence of chunks, each a length (i32, at most 64 KiB) followed by that
+ *       many bytes. An empty chunk is a keep-alive.
+ *   <li>A successful response ends with -1 (i32) and the total length (i64). A failed response ends
+ *       with -2 (i32), a flag (u8) that marks a refusal, and the error message.
+ * </ul>
  */
 final class DatasetConnection {
   /**

@@ -25,7 +25,7 @@ class DatasetCatalogueTest {
   private static final DatasetCatalogue STARTED =
       new DatasetCatalogue(7, "a", "id", "", List.of(at(1)), new TreeMap<>());
 
-  /** The generation of that minute. */
+  /** Returns a dataset generation (snapshot) taken at the given minute. */
   private static Generation at(long minute) {
     return new Generation(
         new DatasetSnapshot(new GenerationName(7, minute), "id" + minute, 0),
@@ -34,7 +34,10 @@ class DatasetCatalogueTest {
         minute);
   }
 
-  /** A generation each minute, while b is away. */
+  /**
+   * Adds one generation per minute and applies the retention policy each time, while member "b" is
+   * unreachable.
+   */
   private static DatasetCatalogue after(
       int minutes, DatasetCatalogue from, SnapshotRetention keep) {
     DataConfig config =

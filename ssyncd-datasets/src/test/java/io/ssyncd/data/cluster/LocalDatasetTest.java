@@ -44,7 +44,10 @@ class LocalDatasetTest {
         public void send(StreamRequest request, OutputStream to) {}
       };
 
-  /** A takeover retries this call while the set is live on no member. */
+  /**
+   * A new leader retries this pull during failover while no member serves the dataset, so a slow
+   * full copy would prolong the outage.
+   */
   @Test
   void aPullThatKeepsFailingStaysIncremental() {
     List<List<String>> bases = new ArrayList<>();

@@ -15,7 +15,10 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** The copy on b of a set that is live on a, whose clock says 1970. The interval is a minute. */
+/**
+ * Tests the readiness of member b's replica of a dataset that is live on member a. The snapshot
+ * interval is one minute, and the clock of member a is set to 1970.
+ */
 class ReplicaAgeCheckTest {
   private final ReplicaAgeCheck age = new ReplicaAgeCheck(Duration.ofMinutes(1));
   private DatasetCatalogue catalogue =
@@ -54,8 +57,8 @@ class ReplicaAgeCheckTest {
 
   @Test
   void oneTransferMayTakeAsLongAsItMakesProgress() {
-    catalogue =
-        catalogue.withNewest(generation(2, 3600)); // The leader's clock has stepped forward.
+    // The timestamp of the generation above simulates a forward step of the leader's clock.
+    catalogue = catalogue.withNewest(generation(2, 3600));
     for (int second = 60; second < 115; second += 5) {
       pulled++;
       assertThat(at(second)).isEqualTo(READY);

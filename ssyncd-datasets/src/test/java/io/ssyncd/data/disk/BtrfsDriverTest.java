@@ -62,7 +62,10 @@ class BtrfsDriverTest extends DriverContract {
     assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("in use");
   }
 
-  /** Steps down as a daemon does; of the set's name, its place and its copies. */
+  /**
+   * A program that demotes a live dataset to a replica, as the daemon does. Its arguments are the
+   * dataset name, the live path and the directory for copies.
+   */
   static final class StepDown {
     public static void main(String[] words) throws IOException {
       DatasetDriver driver =
@@ -159,7 +162,10 @@ class BtrfsDriverTest extends DriverContract {
     assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).hasContent("too late");
   }
 
-  /** The write comes after the search for users, as if no search could find the writer. */
+  /**
+   * The write occurs after the driver has searched for processes that use the dataset, which
+   * simulates a writer that the search cannot find.
+   */
   @Test
   void keepsWhatAnUndetectedWriterWritesAndRefusesNewFiles() throws IOException {
     a.beforeCommand =
@@ -217,7 +223,10 @@ class BtrfsDriverTest extends DriverContract {
     assertThat(a.driver.diskStatus().preservedCopies()).hasSize(kept ? 1 : 0);
   }
 
-  /** btrfs-progs before 5.14.2 left the received UUID when they made a subvolume writable. */
+  /**
+   * Gives the live subvolume a received UUID. Before version 5.14.2, btrfs-progs kept that UUID
+   * when making a received subvolume writable.
+   */
   private void makeLiveSetAReceivedSubvolume() {
     a.sh(
         "btrfs subvolume delete $1; btrfs send -q copies/$1@ssyncd-7-1 | btrfs receive -q .;"
@@ -311,7 +320,10 @@ class BtrfsDriverTest extends DriverContract {
     assertThat(b.driver.diskStatus().obstacles()).singleElement().asString().contains("immutable");
   }
 
-  /** Returns this set's entries in {@code copies}, without the set's name. */
+  /**
+   * Returns the names of the dataset's entries in the directory for copies, without the dataset
+   * name prefix.
+   */
   private static List<String> entries(TestDisk disk) throws IOException {
     return BtrfsPreservedCopies.listEntryNames(Path.of(disk.set.copies())).stream()
         .filter(name -> name.matches(disk.set.name() + "[.@].*"))

@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What both drivers owe. Each test begins with a set that is live on a, and a copy of it on b. */
+/**
+ * Shared tests for the ZFS and btrfs drivers. Each test starts with a dataset that is live on host
+ * a and has a replica on host b.
+ */
 @Tag("long")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class DriverContract {

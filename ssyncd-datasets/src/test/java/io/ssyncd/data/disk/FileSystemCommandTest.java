@@ -51,7 +51,8 @@ class FileSystemCommandTest {
                     }))
         .hasMessage("the connection broke");
 
-    // A zombie that init has not reaped yet has no program.
+    // Check /proc/PID/exe, which disappears when the process exits even if init has not yet reaped
+    // it.
     await().until(() -> !Files.exists(Path.of("/proc/" + orphan.get(), "exe")));
   }
 

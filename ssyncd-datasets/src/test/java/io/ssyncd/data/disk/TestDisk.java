@@ -26,7 +26,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A set on a real file system, with a driver that can be killed after each change that it makes.
+ * A dataset on a real ZFS or btrfs file system, with a driver that can simulate a crash after each
+ * modifying command.
  */
 final class TestDisk {
   static final long EPOCH = 7;
@@ -69,7 +70,7 @@ final class TestDisk {
 
   Observer beforeCommand = command -> {};
 
-  /** Runs before the second half of each stream that is pulled. */
+  /** A hook that runs halfway through each snapshot stream that this host pulls. */
   Step duringStream = () -> {};
 
   void useCopies(Path copies) {
@@ -77,7 +78,10 @@ final class TestDisk {
     driver = open();
   }
 
-  /** All that its drivers have run. */
+  /**
+   * The arguments of the zfs or btrfs commands that the driver has run, including those before a
+   * driver restart.
+   */
   final List<List<String>> commands = new CopyOnWriteArrayList<>();
 
   static GenerationName generation(int number) {
@@ -99,7 +103,9 @@ final class TestDisk {
           synchronized ChildProcess start(List<String> arguments) throws IOException {
             boolean readOnly = READ_ONLY_COMMAND.matcher(String.join(" ", arguments)).matches();
             if (dead && readOnly && last != null && last.process().isAlive()) {
-              return super.start(arguments); // The driver dies when its receive has ended.
+              // Read-only commands are allowed above because the simulated crash takes effect only
+              // after the running receive command has exited.
+              return super.start(arguments);
             }
             if (dead) {
               throw new Killed();
@@ -121,27 +127,36 @@ final class TestDisk {
     return host.mountPoint().resolveSibling(set.name() + ".etab");
   }
 
-  /** Restarts the driver as if the quarantine of a retired subvolume had passed. */
+  /**
+   * Restarts the driver as if the waiting period before deleting a formerly live subvolume had
+   * expired.
+   */
   void endQuarantine() throws IOException {
     quarantine = Duration.ZERO;
     driver = open();
     driver.recover(EPOCH);
   }
 
-  /** Gives up the live set as a leader does. */
+  /**
+   * Demotes the live dataset to a replica after a final snapshot, as a leader does when it steps
+   * down.
+   */
   void stepDown(int lastGeneration) throws IOException {
     driver.takeOffline(EPOCH);
     snapshot(lastGeneration);
     driver.convertToReplica(EPOCH);
   }
 
-  /** Runs a shell script in the directory that contains the set, whose name is in {@code $1}. */
+  /** Runs a shell script in the dataset's parent directory, with the dataset name as {@code $1}. */
   void sh(String script) {
     host.run("sh", "-ec", "cd \"$0\"; " + script, host.mountPoint().toString(), set.name())
         .assertSuccess();
   }
 
-  /** Repeats a step, after a recovery, until it is no longer killed; returns how often it was. */
+  /**
+   * Runs the step with a simulated crash after each new modifying command, recovering and retrying
+   * until the step completes. Returns the number of crashes.
+   */
   int killedAfterEachCommand(Step step) throws IOException {
     crashesEnabled = true;
     for (int kills = 0; ; kills++) {
@@ -151,7 +166,9 @@ final class TestDisk {
         driver.beginStep();
         driver.recover(EPOCH);
         step.run();
-        driver = open(); // tests go on to change the disk behind its back
+        // The driver was re-created above to drop its caches, because tests go on to modify the
+        // disk directly.
+        driver = open();
         crashesEnabled = false;
         dead = false;
         return kills;
@@ -180,7 +197,10 @@ final class TestDisk {
     return host.pathFromOutside(host.mountPoint()).resolve(set.name()).resolve(path);
   }
 
-  /** A file of something in {@code copies}, as an operator gets at it. */
+  /**
+   * Returns the path of a file in the named replica or preserved copy. On ZFS, mounts that copy
+   * first.
+   */
   Path inCopies(String name, String path) {
     if (!isZfs()) {
       return Path.of(set.copies(), name, path);
@@ -205,7 +225,10 @@ final class TestDisk {
     pull(from, number, request -> false);
   }
 
-  /** With a connection that breaks in the middle of some streams. */
+  /**
+   * Pulls a generation from the other host. The connection fails halfway through each stream that
+   * matches {@code breaks}.
+   */
   void pull(TestDisk from, int number, Predicate<SnapshotOffer.StreamRequest> breaks)
       throws IOException {
     SnapshotOffer offer = from.driver.offer(generation(number));

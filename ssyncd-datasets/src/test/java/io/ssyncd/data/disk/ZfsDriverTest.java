@@ -27,7 +27,10 @@ class ZfsDriverTest extends DriverContract {
     super(Dataset.FileSystem.ZFS);
   }
 
-  /** Each with a file that says what it was called at first; b has them as generation 2. */
+  /**
+   * Creates child datasets on host a, each with a file that contains the child's original path, and
+   * replicates them to host b as generation 2.
+   */
   private DatasetSnapshot children(String... paths) throws IOException {
     for (String path : paths) {
       a.zfs("create", a.set.live() + "/" + path);
@@ -293,7 +296,8 @@ class ZfsDriverTest extends DriverContract {
     a.set =
         new Dataset(
             a.set.name(), a.set.fileSystem(), a.set.live(), a.set.copies(), List.of("cache"));
-    a.endQuarantine(); // This restarts the driver.
+    // The call above serves only to restart the driver with the new configuration.
+    a.endQuarantine();
     assertThat(a.driver.diskStatus().unreplicated()).isEmpty();
     b.sh("umount $1");
     assertThat(b.driver.diskStatus().obstacles()).isEmpty();
@@ -423,7 +427,10 @@ class ZfsDriverTest extends DriverContract {
     return b.set.name() + ".lost-7";
   }
 
-  /** Mounts a dataset in b's copies, changes its file "text", and unmounts it. */
+  /**
+   * Simulates a manual write on host b by mounting the named copy, changing its file "text", and
+   * unmounting it.
+   */
   private void writeByHand(String name) throws IOException {
     b.zfs("set", "canmount=noauto", b.set.copies() + "/" + name);
     b.zfs("set", "readonly=off", b.set.copies() + "/" + name);

@@ -35,7 +35,8 @@ class StreamTest {
     for (String ca : List.of("ours", "theirs")) {
       Authority.create(dir.resolve(ca), "test").issue("a", 1, dir.resolve(ca));
     }
-    // The stranger trusts us: it is for the server to refuse.
+    // Make the untrusted client trust the server's CA, so that the server is the side that rejects
+    // the connection.
     Files.writeString(
         dir.resolve("theirs/ca.crt"),
         Files.readString(dir.resolve("theirs/ca.crt"))

@@ -23,8 +23,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file set service, which applies its Raft log entries alongside the replicated session state.
- * Every member runs it, even one without file sets, because the versions are cluster-wide state.
+ * The cluster service that replicates file sets. It applies its Raft log entries alongside the
+ * replicated session state. Every member runs it, even one without file sets, because the version
+ * history is cluster-wide state.
  */
 public final class ClusterFiles extends FileSetOperatorCommands implements ClusterService {
   /** Identifies this service's entries in the Raft log; see {@link ClusterService#code}. */
@@ -143,7 +144,7 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
     table.readSnapshot(from);
   }
 
-  /** Stops all file set activity. Call this method after the node has been closed. */
+  /** Stops all file set activity. Call this method after this member has stopped Raft. */
   @Override
   public void close() {
     loop.shutdownNow();

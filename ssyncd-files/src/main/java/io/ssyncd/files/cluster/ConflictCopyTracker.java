@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Reports this member's conflict copies for one file set, and deletes those whose content has since
- * been published in a proven version. Runs on the file set's thread.
+ * been published in a successfully rolled-out version. Runs on the file set's thread.
  */
 final class ConflictCopyTracker {
   private static final Logger log = LoggerFactory.getLogger(ConflictCopyTracker.class);
@@ -22,7 +22,10 @@ final class ConflictCopyTracker {
   private final LocalTree tree;
   private final FileSetContext shared;
 
-  /** The proven versions that every copy in {@link #copies} has been compared with. */
+  /**
+   * The numbers of the successfully rolled-out versions with which every conflict copy in {@link
+   * #copies} has been compared.
+   */
   private final Set<Long> compared = new HashSet<>();
 
   private List<DisplacedEdit> copies = List.of();
@@ -55,8 +58,8 @@ final class ConflictCopyTracker {
   }
 
   /**
-   * Deletes the conflict copies whose content is in a proven version, including versions that this
-   * member never installed.
+   * Deletes the conflict copies whose content is part of a successfully rolled-out version,
+   * including versions that this member never installed.
    */
   void update() {
     load();

@@ -6,9 +6,10 @@ import io.ssyncd.files.TreeEntry;
 import java.util.Map;
 
 /**
- * Detects local edits that have the same content as another member's version, as happens when a
- * playbook runs on all hosts. Such edits disappear in the merge, so a rollback must save them on
- * this member. The version's author may have replaced its own copy by then.
+ * Detects local edits that have the same content as a version that another member published, as
+ * happens when an Ansible playbook runs on all hosts. After the merge such edits no longer look
+ * like local edits, so a rollback must take care to save them on this member. The publishing member
+ * may have replaced its own copy by then.
  */
 final class DuplicateEdits {
   /**
@@ -22,7 +23,10 @@ final class DuplicateEdits {
 
   private DuplicateEdits() {}
 
-  /** Returns whether the directory already has one of the changes from base to incoming. */
+  /**
+   * Returns whether the local directory already contains at least one of the file changes between
+   * the {@code base} and {@code incoming} versions.
+   */
   static boolean madeBeforeSwitch(Manifest base, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> before = base.byPath();
     Map<String, TreeEntry> here = local.byPath();

@@ -9,8 +9,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Blocks publishing while the members' settings select different files, because a member deletes
- * selected files that a version lacks. Only the file set's thread uses this class.
+ * Blocks publishing while the members' {@code exclude} and {@code only} settings select different
+ * files, because a member deletes the selected files that a version lacks. Only the file set's
+ * thread uses this class.
  *
  * <p>With the {@code only} setting, most of a directory could be deleted, and release 1.0.0 does
  * not know that setting. Every member must therefore have reported the same selection, even one
@@ -42,7 +43,10 @@ final class FileSelectionGuard {
     return memberState != null && memberState.setup().selectionHash() != own.selectionHash();
   }
 
-  /** Stores the names of the members whose last reported file selection matches this member's. */
+  /**
+   * Stores the names of the members that last reported the same {@code exclude} and {@code only}
+   * settings as this member.
+   */
   void recordMatchingMembers() {
     if (set.only().isEmpty()) {
       return;

@@ -68,8 +68,8 @@ final class FileSetBlobFetcher {
     try (BlobStore.Batch batch = contents.blobs().newBatch()) {
       for (int at = 0; at < missing.size(); at += fetched) {
         onProgress.accept(missing.size() - at);
-        // Request at most twice as many blobs as the last response held, because the other member
-        // looks up every requested hash even if few fit.
+        // Request at most twice as many blobs as the last response contained. The other member
+        // looks up every requested hash, even if only a few blobs fit into its response.
         int end = Math.min(missing.size(), at + 2 * fetched);
         fetched = fetchNextBatch(set, manifest, missing.subList(at, end), holders, batch);
       }

@@ -48,7 +48,8 @@ final class FileSetContentStore {
   record LoadedManifest(Manifest manifest, Hash digest, Set<Hash> contents) {}
 
   /**
-   * An operation that stores blobs which no manifest refers to until the operation has finished.
+   * An operation that stores blobs. No manifest refers to these blobs until the operation has
+   * finished, so garbage collection must not run meanwhile.
    */
   @FunctionalInterface
   interface StoreOperation<T, E extends Exception> {
@@ -95,9 +96,10 @@ final class FileSetContentStore {
   }
 
   /**
-   * Stores a manifest and pins it, replacing the previous pin for the same purpose.
+   * Stores a manifest and pins it, which protects it and its file contents from garbage collection.
+   * The file set's previous pin for the same purpose is released.
    *
-   * @param use the purpose of the pin within the set, such as the last scan
+   * @param use the purpose of the pin within the file set, such as the last scan
    * @param tree stores the file contents and returns their manifest
    * @return the manifest's hash
    */
@@ -156,8 +158,9 @@ final class FileSetContentStore {
   }
 
   /**
-   * Returns the manifests whose contents the given member retains. Only its author retains a
-   * dropped version, because that version may be what filled another member's disk.
+   * Returns the hashes of the manifests whose file contents the given member must retain. A version
+   * that was discarded before going live is retained only by its author, because that version may
+   * have filled another member's disk.
    */
   Set<Hash> manifestsRetainedBy(String member) {
     return manifests(each -> each.state() != State.DROPPED || each.author().equals(member));

@@ -26,14 +26,14 @@ import org.slf4j.LoggerFactory;
  */
 final class FileSetCoordinator {
   /**
-   * If this process was paused for this long, its knowledge of which members are unreachable is out
-   * of date.
+   * If the periodic task has not run for this long, the process was probably paused. The timers
+   * that detect unreachable members are then restarted.
    */
   private static final Duration PROCESS_PAUSE_THRESHOLD = Duration.ofSeconds(2);
 
   /**
-   * Fast polling continues for this long after a rollout ends, because the members still report
-   * their final state.
+   * The members are still polled at the fast rollout rate for this long after a rollout ends,
+   * because their file set states are still changing.
    */
   private static final Duration FAST_POLL_LINGER = Duration.ofSeconds(2);
 

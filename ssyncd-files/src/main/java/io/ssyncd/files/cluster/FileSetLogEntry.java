@@ -37,11 +37,12 @@ sealed interface FileSetLogEntry {
   }
 
   /**
-   * Adds a new version, which all members then stage and check.
+   * A log entry that adds a new version of a file set. All members then fetch the version and run
+   * the check command on it.
    *
-   * @param after the newest version that the author knew; the entry is rejected if another version
-   *     was added since
-   * @param keep how many versions the file set keeps, according to the author's configuration
+   * @param after the number of the newest version that the author knew; the entry is rejected if
+   *     another version was added since
+   * @param keep how many versions the file set retains, according to the author's configuration
    */
   record StageVersion(
       String set, long after, Hash manifest, String author, String note, int keep, boolean dryRun)

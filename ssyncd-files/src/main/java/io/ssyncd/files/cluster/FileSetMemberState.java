@@ -57,7 +57,7 @@ record FileSetMemberState(
    */
   static final String UNPUBLISHED_PREFIX = "edits of this host are not published";
 
-  /** The prefix of {@link #problem} that reports files which are not replicated. */
+  /** The prefix of {@link #problem} when some of the member's files are left out of replication. */
   static final String WITHHELD_PREFIX = "not replicated: ";
 
   /**

@@ -146,8 +146,8 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   /**
-   * Fails the request if some files were left out of the version, because scripts take success to
-   * mean that every file is live.
+   * Fails a publish request if some files were left out of the version, because scripts take
+   * success to mean that every file was replicated.
    */
   private static CompletableFuture<FileSetVersion> failIfIncomplete(
       FileSetVersion version, List<WithheldPath> omitted, boolean dryRun) {

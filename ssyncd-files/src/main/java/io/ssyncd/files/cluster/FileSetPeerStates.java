@@ -143,8 +143,8 @@ final class FileSetPeerStates {
   }
 
   /**
-   * Restarts the timeout after which a silent member counts as absent. Call this when polling
-   * resumes after a pause.
+   * Restarts the timeout after which rollouts stop waiting for a member that does not respond. Call
+   * this method when polling resumes after a pause.
    */
   void resetAbsenceTimer() {
     sinceNanos = System.nanoTime();

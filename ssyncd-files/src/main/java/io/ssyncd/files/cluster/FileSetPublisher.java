@@ -75,7 +75,10 @@ final class FileSetPublisher {
     this.publishBlocker = publishBlocker;
   }
 
-  /** See {@link io.ssyncd.files.FileSets#publish}. */
+  /**
+   * Publishes the live directory, or the directory {@code from}, as a new version, and completes
+   * {@code done} with the outcome. See {@link io.ssyncd.files.FileSets#publish}.
+   */
   void publish(
       Optional<Path> from,
       String note,
@@ -135,7 +138,10 @@ final class FileSetPublisher {
     }
   }
 
-  /** See {@link io.ssyncd.files.FileSets#restore}. */
+  /**
+   * Publishes an earlier version again, and completes {@code done} with the outcome. Version 0
+   * selects the version before the current one.
+   */
   void restore(long number, CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> restore(number, done);
     try {
@@ -195,11 +201,13 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns the version history if this member may publish now. A member must have applied the
+   * Returns the version history if this member may publish now. A member must have installed the
    * current version first, so that a new or emptied host cannot empty the others.
    *
-   * @param retry run later if the version in progress was proposed by this member or is already
-   *     installed here; null is returned in that case
+   * <p>Returns null and defers the request if a rollout is in progress for a version that this
+   * member proposed or has already installed.
+   *
+   * @param retry repeats a deferred request after that rollout
    */
   private @Nullable FileSetVersionHistory versionsIfPublishable(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {
@@ -224,9 +232,9 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns whether this member has the current version installed, or a successor that was rolled
-   * back. The rollback itself may be impossible, for example if an upgraded service rejects its old
-   * configuration.
+   * Returns whether this member has the current version installed, or a later version that the
+   * cluster has rolled back. The latter counts because the local rollback may be impossible, for
+   * example if an upgraded service rejects its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory now) {
     FileSetVersion live = now.find(tree.liveVersion());
@@ -310,8 +318,7 @@ final class FileSetPublisher {
   }
 
   /**
-   * Completes the publish requests whose versions have reached a final state, and resumes deferred
-   * requests.
+   * Completes the publish requests whose rollouts have ended, and resumes the deferred requests.
    */
   void completeRequests() {
     FileSetVersionHistory now = shared.table().historyOf(name);
@@ -323,7 +330,8 @@ final class FileSetPublisher {
       ready.forEach(next -> resumeDeferred(next, now.find(next.after())));
     }
     if (isIdle()) {
-      // The contents are now either referenced by a version or no longer needed.
+      // Release the files of the last publish request. They are now either part of a version or no
+      // longer needed.
       shared.contents().unpin(name, "published");
     }
   }

@@ -19,8 +19,11 @@ import java.util.stream.Collectors;
  */
 final class FileSetReadiness {
   /**
-   * The time since which this member has differed from the cluster while {@code version} was
-   * installed.
+   * Records since when this member's files have differed from the cluster's current version.
+   *
+   * @param version the version that was installed on this member when the difference began
+   * @param deliberate whether the difference is intended, as with local files that are not
+   *     replicated
    */
   private record Lag(long version, boolean deliberate, long sinceNanos) {}
 

@@ -32,7 +32,8 @@ final class FileSetRolloutPlanner {
    * Creates the planner for one file set.
    *
    * @param states returns the set's state on a member, or null if it is unknown
-   * @param reload asks a member to reload its service with a version; may be called repeatedly
+   * @param reload requests that a member reload its service with a version; may be called
+   *     repeatedly
    */
   FileSetRolloutPlanner(
       String set,
@@ -105,8 +106,8 @@ final class FileSetRolloutPlanner {
   }
 
   /**
-   * Reloads the members one at a time. The VIP holder goes last, so that a version whose reload
-   * fails never reaches it.
+   * Makes the members reload their services one at a time. The VIP holder goes last, so that its
+   * service never loads a version that failed on another member.
    */
   private @Nullable FileSetLogEntry reloadNext(
       FileSetVersion live, List<ClusterLink.Member> present, long nanos) {
@@ -124,8 +125,9 @@ final class FileSetRolloutPlanner {
         return transition(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
-        // A member that was unreachable during the check cannot veto the version, but gets time to
-        // catch up.
+        // This member has not installed the live version yet, for example because it was
+        // unreachable during the check. It cannot veto the version, but the rollout waits a limited
+        // time for it.
         if (state != null
                 && state.prepared().matches(live.number(), FileSetStepProgress.State.REFUSED)
             || hasElapsed(sinceNanos, nanos, tuning.prepareTimeout())) {

@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
  */
 record FileSetSettingsDigest(List<Integer> values, String directoryId) {
   /**
-   * The settings {@code exclude} and {@code only} share one hash, so that release 1.0.0 sees {@code
-   * only} as a difference in {@code exclude}.
+   * The name of the combined hash of the settings {@code exclude} and {@code only}. They share one
+   * hash, so that release 1.0.0, which does not know {@code only}, still notices a difference.
    */
   static final String SELECTION_KEY = "exclude or only";
 

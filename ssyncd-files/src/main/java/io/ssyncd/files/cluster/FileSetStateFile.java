@@ -61,8 +61,8 @@ final class FileSetStateFile {
   }
 
   /**
-   * Returns the last version that contains this member's edits and is not yet known to be proven,
-   * or 0 if there is none.
+   * Returns the last version that contains this member's edits and whose rollout is not yet known
+   * to have succeeded, or 0 if there is none.
    */
   long unprovenVersion() {
     return readLong(UNPROVEN);
@@ -77,8 +77,9 @@ final class FileSetStateFile {
   }
 
   /**
-   * Returns the manifest hash of the source or target version of the last switch, or null for any
-   * other version. The cluster may have pruned that version while this member was offline.
+   * Returns the manifest hash of a version that was replaced or installed by this member's last
+   * installation, or null for any other version. The hash is stored locally because the cluster may
+   * have pruned the version while this member was offline.
    */
   @Nullable Hash manifestHashOf(long version) {
     String hash = properties.getProperty(MANIFEST + version);
@@ -86,8 +87,8 @@ final class FileSetStateFile {
   }
 
   /**
-   * Persists the target's manifest hash before a version switch. Only the hashes of the source and
-   * target versions are kept.
+   * Persists the manifest hash of version {@code to} before it replaces version {@code from}. The
+   * hashes of all other versions are discarded.
    */
   void recordSwitch(long from, long to, Hash manifest) throws IOException {
     Properties next = copy();

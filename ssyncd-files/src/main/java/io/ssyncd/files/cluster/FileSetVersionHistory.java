@@ -10,12 +10,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * The immutable version history of one file set, and the rules by which log entries change it.
  *
- * <p>At most one version is in progress, which means staged, or live but not yet proven. States
- * only advance, so an entry that is committed twice takes effect once.
+ * <p>At most one version is being rolled out at a time. States only advance, so a log entry that is
+ * committed twice takes effect once.
  *
  * @param all the retained versions, oldest first
- * @param keep how many proven versions are retained; as many other versions are retained in
- *     addition
+ * @param keep how many successfully rolled-out (proven) versions are retained; as many other
+ *     versions are retained in addition
  * @param dryRun whether the newest version must never go live
  */
 record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun) {
@@ -32,8 +32,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   /**
-   * Returns the version that is being rolled out (staged, or live but not yet proven), or null if
-   * there is none.
+   * Returns the version that is being rolled out, which means that the members are checking,
+   * installing or reloading it. Returns null if there is none.
    */
   @Nullable FileSetVersion inProgress() {
     FileSetVersion last = all.isEmpty() ? null : all.get(all.size() - 1);
@@ -43,8 +43,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   /**
-   * Returns the version that members should have installed: the newest live or proven one. Returns
-   * null if there is none.
+   * Returns the version that members should have installed, which is the newest one that went live
+   * and was not rolled back. Returns null if there is none.
    */
   @Nullable FileSetVersion current() {
     FileSetVersion current = null;
@@ -147,8 +147,9 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   /**
-   * Removes the oldest versions. Proven versions are counted separately, so that failed attempts
-   * never evict a version that can be restored.
+   * Returns a history without the oldest versions beyond the retention limit. Successfully
+   * rolled-out versions are counted separately, so that failed attempts never evict a version that
+   * can be restored.
    */
   private FileSetVersionHistory pruned() {
     List<FileSetVersion> kept = new ArrayList<>(all);

@@ -84,8 +84,8 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Allows this member to reload its service for a version that is live but not yet proven. Members
-   * reload one at a time. Any thread may call this method.
+   * Allows this member to reload its service for a version that is being rolled out. Members reload
+   * one at a time. Any thread may call this method.
    *
    * @return false if the permission had already been granted
    */
@@ -212,8 +212,8 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Installs the newest proven version whose contents are completely stored on this host. Needs no
-   * quorum.
+   * Installs the newest successfully rolled-out version whose contents are completely stored on
+   * this host. Needs no quorum.
    *
    * @throws IOException if there is no such version, or if the installation fails
    */

@@ -32,7 +32,7 @@ final class FileSetVersionPreparer {
   private int writeFailures;
   private long reportedNanos;
 
-  /** The last version that this member reported as ready. */
+  /** The last version that this member staged and checked successfully. */
   private long acceptedVersion;
 
   /**
@@ -130,8 +130,8 @@ final class FileSetVersionPreparer {
     progress =
         FileSetStepProgress.working(
             version, done, progress.version() == version ? progress.reason() : "");
-    // Report at most once per tick, because a report reads the disk and the leader polls no more
-    // often.
+    // Limit how often the progress is published, because each report reads the disk and the leader
+    // polls only once per tick interval.
     if (done == 0 || System.nanoTime() - reportedNanos > shared.tuning().tick().toNanos()) {
       reportedNanos = System.nanoTime();
       reportState.run();

@@ -34,8 +34,8 @@ final class FileSetVersionSwitcher {
   private final Lock switchLock = new ReentrantLock();
 
   /**
-   * The installed version if this member published it with {@code --from} or by a restore;
-   * otherwise 0.
+   * The number of the installed version if this member published it from another directory ({@code
+   * files write --from}) or by restoring an older version. Otherwise 0.
    */
   private long importedVersion;
 
@@ -88,16 +88,17 @@ final class FileSetVersionSwitcher {
     long base = tree.resumeInterruptedSwitch();
     FileSetVersionHistory versions = shared.table().historyOf(name);
     FileSetVersion own = ownVersions.ownVersionBasedOn(versions, base);
-    // A locally reverted file looks unedited if this member's own proposal cannot serve as the
-    // merge base. That happens if the cluster has pruned the proposed version, or if the directory
-    // has no version and may be on another disk.
+    // If a version that this member proposed cannot serve as the merge base, a file that was since
+    // reverted locally looks unedited, so its content must be saved. That happens if the cluster
+    // has pruned the proposed version, or if the directory has no installed version and may be on
+    // another disk.
     boolean inDoubt = base == 0 ? own != null : ownVersions.mayHavePrunedOwnVersion(versions, base);
     if (base == 0) {
       own = null;
     }
     if (own != null && own.number() < next.number()) {
-      // This member never recorded its own version as installed. Edits made since the proposal are
-      // based on that version.
+      // This member published a version from its directory but never recorded it as installed.
+      // Record it now, because later local edits are based on that version.
       Manifest proposed = shared.fetch().fetchManifest(name, own.manifest(), "").manifest();
       memory.recordSwitch(base, own.number(), own.manifest());
       tree.markPublished(own.number(), proposed);
@@ -114,7 +115,8 @@ final class FileSetVersionSwitcher {
             && !madeFromLiveDirectory
             && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
     if (duplicate && !preserveBase) {
-      // Persist this before the switch, so that it survives a crash during the switch.
+      // Persist that the new version duplicates a local edit before any file changes, so that this
+      // fact survives a crash during the switch.
       memory.saveUnprovenVersion(next.number());
     }
     memory.recordSwitch(base, next.number(), next.manifest());
@@ -150,8 +152,8 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether the directory contains this member's edits from a version that was never
-   * proven. A switch must preserve those files like unpublished edits.
+   * Returns whether the directory contains this member's edits from a version whose rollout never
+   * succeeded. A version switch must save those files as conflict copies, like unpublished edits.
    */
   private boolean holdsUnprovenEdits(FileSetVersionHistory versions, long base) {
     FileSetVersion held = versions.find(base);

@@ -151,7 +151,8 @@ final class FileSetWarnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    // Members switch one by one, so an unproven version briefly has a single copy.
+    // Warn about a single copy only after the rollout has finished, because members install a
+    // version one by one.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       add(

@@ -33,8 +33,8 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Recording the history of ongoing edits takes at most one part in this many of the thread's
-   * time.
+   * Limits the recording of ongoing edits to {@code 1 / OBSERVE_INTERVAL_FACTOR} of the worker
+   * thread's time.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -188,8 +188,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Schedules a pass of the set's loop. Calls are coalesced, because a burst of file events or
-   * replayed log entries would otherwise fill the queue that {@link #trySubmit} limits.
+   * Wakes the file set's thread for another iteration of its loop. Calls are coalesced, because a
+   * burst of file events or replayed log entries would otherwise fill the queue that {@link
+   * #trySubmit} limits.
    */
   void wake() {
     if (!wakePending.getAndSet(true)) {
@@ -206,7 +207,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Requests a reload of the service for a version that is installed but not yet proven. Never
+   * Requests a reload of the service for an installed version that is still being rolled out. Never
    * blocks.
    */
   void reload(long version) {
@@ -224,8 +225,8 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Restores state at startup. Pins the installed version, which the cluster may no longer retain,
-   * and loads the existing conflict copies.
+   * Restores state at startup. Protects the installed version's contents from garbage collection,
+   * because the cluster may no longer retain that version, and loads the existing conflict copies.
    */
   private void recover() {
     Hash held = memory.manifestHashOf(tree.liveVersion());
@@ -329,8 +330,8 @@ final class FileSetWorker implements AutoCloseable {
   void scan(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
-    // Record the version before scanning, so that a failed scan is retried only when the tree's
-    // schedule says so.
+    // Record the version before scanning, so that a failed scan is retried at the next scheduled
+    // scan rather than immediately.
     scannedVersion = tree.liveVersion();
     digest = null;
     matchesLiveVersion = false;
@@ -431,7 +432,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Asks the file set's thread to exit. The installation of a version that is in progress is
+   * Signals the file set's thread to exit. The installation of a version that is in progress is
    * completed first.
    */
   void requestStop() {
@@ -439,7 +440,7 @@ final class FileSetWorker implements AutoCloseable {
     steps.interrupt(thread);
   }
 
-  /** Asks the file set's thread to exit, and waits up to 10 seconds for it. */
+  /** Signals the file set's thread to exit, and waits up to 10 seconds for it. */
   @Override
   public void close() {
     requestStop();

@@ -70,8 +70,9 @@ final class LocalEditPublisher {
         && !digest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Forget the previous refusal. This attempt replaces its warning, so it could otherwise block
-      // a later edit without any warning.
+      // Forget which directory contents were refused last time. This attempt replaces the warning
+      // about that refusal, so the stale digest could otherwise block a later edit without any
+      // warning.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));

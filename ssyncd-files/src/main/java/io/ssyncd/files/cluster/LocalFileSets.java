@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LocalFileSets implements AutoCloseable {
   /**
-   * The capacity of the disk queue. It exceeds the number of members, each of which has at most one
-   * read request in flight.
+   * The capacity of the queue for other members' blob read requests. It exceeds the number of
+   * members, each of which has at most one such request in flight.
    */
   private static final int MAX_QUEUED_READS = 64;
 

@@ -45,8 +45,9 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Persists a proposal; call this before proposing it to the Raft log. If {@code live} is false,
-   * the proposal is not tracked, and an equal tracked proposal is removed.
+   * Persists a proposal to publish a new version. Call this method before proposing the version to
+   * the Raft log. Only proposals from the live directory are tracked; any other proposal removes an
+   * equal tracked one.
    */
   void recordProposal(long after, Hash manifest, ProposalSource source) throws IOException {
     List<Proposal> all = new ArrayList<>(memory.proposals());
@@ -58,8 +59,8 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Returns the live or proven version that this member published while version {@code base} was
-   * installed, or null if there is none.
+   * Returns the version that this member published while version {@code base} was installed,
+   * provided that it went live and was not rolled back. Returns null otherwise.
    */
   @Nullable FileSetVersion ownVersionBasedOn(FileSetVersionHistory versions, long base) {
     for (Proposal each : memory.proposals()) {
@@ -112,7 +113,8 @@ final class OwnVersionTracker {
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = ownVersionBasedOn(versions, version.number());
       if (repair
-          // No rollback was possible and a later version replaced this one, so no edit was undone.
+          // The failed version could not be rolled back and a later version of this member replaced
+          // it, so no edit was undone.
           != null) {
         return repair.state() == State.PROVEN;
       }

@@ -8,10 +8,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Remembers the versions that this member has recently proposed. A version proposed from the live
- * directory is already installed, and edits made since the proposal are newer than that version.
- * This does not hold for an identical version from another member or a later proposal, because the
- * directory may have been reverted meanwhile. Not thread-safe.
+ * Remembers the file set versions that this member has recently proposed. The files of a version
+ * proposed from the live directory are already in place, so later local edits must not be
+ * overwritten when that version goes live. This shortcut does not apply to an identical version
+ * from another member or another proposal, because the directory may have been reverted meanwhile.
+ * Not thread-safe.
  */
 final class RecentVersionProposals {
   private final String self;

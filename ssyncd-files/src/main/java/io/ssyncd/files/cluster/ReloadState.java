@@ -11,7 +11,9 @@ final class ReloadState {
   private final FileSetStateFile memory;
   private FileSetStepProgress progress;
 
-  /** The unproven version that the leader has allowed this member to reload. */
+  /**
+   * The version under rollout for which the leader has allowed this member to reload its service.
+   */
   private volatile long permittedVersion;
 
   ReloadState(FileSetStateFile memory) {
@@ -29,13 +31,17 @@ final class ReloadState {
     progress = next;
   }
 
-  /** Reports the last version that the service is recorded to have loaded. */
+  /**
+   * Resets the reported progress to the last version that the service reloaded successfully,
+   * according to the state file.
+   */
   void reset() {
     progress = FileSetStepProgress.ready(memory.reloadedVersion());
   }
 
   /**
-   * Allows the reload of a version that is live but not proven. Any thread may call it.
+   * Allows the service to be reloaded with a version that is still being rolled out. Any thread may
+   * call this method.
    *
    * @return whether the permitted version has changed
    */
@@ -46,8 +52,9 @@ final class ReloadState {
   }
 
   /**
-   * Returns whether the service must load the version now. Members reload an unproven version one
-   * at a time. A member that receives a proven version reloads it at once.
+   * Returns whether the service must load the version now. During a rollout, a member waits for the
+   * leader's permission, so that members reload one at a time. A version whose rollout has already
+   * succeeded is reloaded at once.
    */
   boolean isDue(FileSetVersion current) {
     return memory.reloadedVersion() != current.number()

@@ -75,11 +75,12 @@ final class ServiceReloader {
   }
 
   /**
-   * Reloads the service. Local edits must not keep it from reading a good version, so they are
-   * moved to conflict copies if they fail the check, or if a proven version fails to reload with
-   * them.
+   * Reloads the service. Local edits must not prevent the service from loading a good version. They
+   * are therefore moved to conflict copies if they fail the check command, or if they make the
+   * reload of a successfully rolled-out version fail.
    *
-   * @param retry whether this reload failed before. Edits made since then may be the repair
+   * @param retry whether this reload failed before; the edits are then not removed for a failed
+   *     reload, because they may be an operator's repair
    */
   private void reloadWithEdits(FileSetVersion current, boolean retry)
       throws IOException, RefusedException {
@@ -114,7 +115,8 @@ final class ServiceReloader {
     try {
       return ManifestCodec.digest(tree.read());
     } catch (RefusedException e) {
-      return null; // The directory contains a file that no version may contain.
+      // The directory has no digest, because it contains a file that is not allowed in a version.
+      return null;
     }
   }
 

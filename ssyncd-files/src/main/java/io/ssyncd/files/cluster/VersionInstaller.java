@@ -76,8 +76,8 @@ final class VersionInstaller {
   }
 
   /**
-   * Switches to a version that this member has accepted. Repeated failures are reported to the
-   * leader as a failed reload, so that it rolls the version back on all members.
+   * Installs a version that this member has staged and checked. Repeated failures are reported to
+   * the leader as a failed reload, so that the leader rolls the version back on all members.
    */
   void switchOrRefuse(FileSetVersion next) throws IOException {
     try {
@@ -87,7 +87,9 @@ final class VersionInstaller {
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException e) {
-      preparation.reset(); // The staged files may be damaged.
+      // Stage the version again at the next attempt, because the failed switch may have damaged the
+      // staged files.
+      preparation.reset();
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
         String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
         reloadState.report(FileSetStepProgress.refused(next.number(), why));

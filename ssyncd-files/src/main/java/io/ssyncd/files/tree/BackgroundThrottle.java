@@ -43,7 +43,10 @@ final class BackgroundThrottle {
   private final AtomicLong unsyncedBytes = new AtomicLong();
   private volatile BooleanSupplier recordsActive = () -> false;
 
-  /** See {@link io.ssyncd.files.BlobStore#throttleWhile}. */
+  /**
+   * Sets the condition under which threads are throttled. It returns true while sessions are being
+   * replicated.
+   */
   void setActivityDetector(BooleanSupplier activity) {
     recordsActive = activity;
   }

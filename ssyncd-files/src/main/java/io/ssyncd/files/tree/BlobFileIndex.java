@@ -161,8 +161,9 @@ final class BlobFileIndex {
   }
 
   /**
-   * Deletes the temporary files of an earlier process. This waits until the first change, because
-   * the directory may until then belong to another running daemon.
+   * Deletes the temporary files that an earlier daemon process left behind. Called only when this
+   * process first changes the directory, because until then the directory may belong to another
+   * running daemon.
    */
   private void deleteStaleTempFiles() throws IOException {
     if (tempFileCounter == 0 && Files.isDirectory(directory)) {
@@ -185,8 +186,8 @@ final class BlobFileIndex {
 
   /**
    * Removes all blobs except the given ones from the index, and returns the files to pass to {@link
-   * #compact}. Newly discovered files are indexed but left until the next call, because the caller
-   * could not know their manifests.
+   * #compact}. Files that were not indexed before are indexed but not returned until the next call,
+   * because the caller could not know the manifests that refer to them.
    */
   synchronized List<Path> retain(Collection<Hash> referenced) throws IOException {
     deleteStaleTempFiles();

@@ -10,7 +10,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 
-/** The location of a blob: a byte range of a pack, or a complete file. */
+/**
+ * The location of a stored file content (blob) on disk. It is either a byte range in a {@link
+ * BlobPack} file, or a complete file.
+ */
 record BlobLocation(Path file, long offset, long length) {
   /**
    * Opens the blob at a byte offset. The stream throws {@link EOFException} if the file is

@@ -59,8 +59,9 @@ final class ConflictCopies {
   }
 
   /**
-   * Preserves a file by a hard link, so that the live path stays readable and late writes reach the
-   * copy. The caller must call {@link #sync} before it replaces or deletes the live file.
+   * Saves a file as a conflict copy by creating a hard link, so that the live path stays readable
+   * and late writes reach the copy. The caller must call {@link #sync} before it replaces or
+   * deletes the live file.
    */
   void preserveByLink(Path file, String path, Cause cause, long base, long version)
       throws IOException {
@@ -96,7 +97,10 @@ final class ConflictCopies {
     }
   }
 
-  /** Returns the {@link UndoneChanges#state} of a path on disk. */
+  /**
+   * Describes the owner and mode of a path on disk, or that it does not exist, in the format of
+   * {@link UndoneChanges#state}.
+   */
   static String stateOf(Path file) throws IOException {
     if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       return UndoneChanges.DELETED;
@@ -181,7 +185,12 @@ final class ConflictCopies {
     records.remove(records.all());
   }
 
-  /** See {@link io.ssyncd.files.LocalTree#releaseCopiesIn}. */
+  /**
+   * Deletes the conflict copies whose content appears at the same path in the given successfully
+   * rolled-out version. Also stops reporting undone changes that this version repeats.
+   *
+   * @return false if some could not be cleared yet, so that the call must be repeated
+   */
   boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
     Map<String, TreeEntry> entries = proven.byPath();
     List<DisplacedEdit> redundant = new ArrayList<>();
@@ -192,8 +201,8 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.base()
           && each.undone().equals(UndoneChanges.state(entry))) {
-        // The change counts as restored only if the file on disk agrees, because an unpublished
-        // edit would undo it again.
+        // The version repeats a change that was undone earlier. Stop reporting that change only if
+        // the file on disk also has it, because an unpublished edit could undo it again.
         if (each.undone().equals(stateOf(root.resolve(each.path())))) {
           redone.add(each);
         } else {

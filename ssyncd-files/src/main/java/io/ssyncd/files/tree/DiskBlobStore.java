@@ -113,8 +113,8 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   /**
-   * Collects small blobs into packs. A pack that cannot be written is retained, so that {@link
-   * #close} fails as well.
+   * Collects small blobs into pack files. If a pack cannot be written, its blobs stay pending, so
+   * that {@link #close} fails as well.
    */
   private final class PackingBatch implements Batch {
     private BlobPack pack = new BlobPack();

@@ -142,8 +142,6 @@ public final class DiskFileSetTree implements LocalTree {
     return watch.debouncer().lastChangeNanos(path);
   }
 
-  // ---- Publishing local files ----
-
   @Override
   public Manifest read() throws IOException, RefusedException {
     return snapshot().manifest();
@@ -252,16 +250,14 @@ public final class DiskFileSetTree implements LocalTree {
     return version;
   }
 
-  // ---- Installing versions ----
-
   @Override
   public void stage(long version, Manifest next, IntConsumer done)
       throws IOException, RefusedException {
     boolean ready = next.equals(lastCheckedManifest);
     lastCheckedManifest = null;
     if (ready) {
-      // This manifest was just collected from the live directory and checked, so nothing needs
-      // staging.
+      // This manifest was just read from the live directory and has passed the check command, so
+      // nothing needs staging.
       return;
     }
     TreeRules.check(next.entries());
@@ -380,7 +376,8 @@ public final class DiskFileSetTree implements LocalTree {
       }
     } catch (RefusedException e) {
       if (e.reason() == RefusedException.Reason.SHRUNK) {
-        throw e; // The file set's directory is missing.
+        // The file set's directory is missing, so the failure is not caused by local edits.
+        throw e;
       }
       if (programs.hasCheckCommand() || e.reason() == RefusedException.Reason.BUSY) {
         throw new EditsRefusedException(e);
@@ -396,8 +393,6 @@ public final class DiskFileSetTree implements LocalTree {
     return !ManifestCodec.digest(now)
         .equals(ManifestCodec.digest(excludes.selectedEntries(markers.live().manifest())));
   }
-
-  // ---- Local state ----
 
   @Override
   public long liveVersion() {

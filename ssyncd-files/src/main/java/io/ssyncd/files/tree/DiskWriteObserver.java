@@ -1,6 +1,9 @@
 package io.ssyncd.files.tree;
 
-/** Is notified before each change to the disk, so that tests can simulate a crash at that point. */
+/**
+ * A hook that is called before each change to the disk, so that tests can simulate a crash at that
+ * point.
+ */
 interface DiskWriteObserver {
   DiskWriteObserver NONE = description -> {};
 

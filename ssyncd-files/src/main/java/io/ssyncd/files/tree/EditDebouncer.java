@@ -50,7 +50,10 @@ final class EditDebouncer {
   private long scannedNanos;
   private boolean forced;
 
-  /** Whether files have kept changing without a quiet period since the last forced scan. */
+  /**
+   * Whether files have kept changing without a quiet period since the wait for a quiet period last
+   * timed out.
+   */
   private boolean churning;
 
   EditDebouncer(Duration settle, LongSupplier nanoClock) {
@@ -77,7 +80,7 @@ final class EditDebouncer {
     return lastChangeNanos.getOrDefault(path, Long.MIN_VALUE);
   }
 
-  /** Records that unknown paths have changed. */
+  /** Records that inotify events were lost, so that any path may have changed. */
   void recordLostEvents() {
     eventsLost = true;
     lostNanos = nanoClock.getAsLong();

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.security.MessageDigest;
 
-/** Buffers, writes and hashes file contents. */
+/** Static methods for buffering, writing and hashing file contents. */
 final class FileContentIo {
   /**
    * One reusable buffer for each thread. Allocating a buffer for each file would load the garbage

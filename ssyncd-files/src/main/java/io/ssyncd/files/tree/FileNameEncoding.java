@@ -36,14 +36,14 @@ final class FileNameEncoding {
     return name.chars().anyMatch(Character::isISOControl);
   }
 
-  /** Returns whether this process can address a file by this path. */
+  /** Returns whether the JVM's file name encoding can represent the path. */
   static boolean canEncode(String path) {
     return CHARSET.newEncoder().canEncode(path);
   }
 
   /**
-   * Returns why a file name cannot be decoded: {@code inUtf8} in a UTF-8 locale, otherwise the
-   * locale itself.
+   * Returns the cause to report for a file name that cannot be decoded: {@code inUtf8} if the JVM
+   * runs in a UTF-8 locale, and {@link Cause#LOCALE} otherwise.
    */
   static Cause causeForUndecodableName(Cause inUtf8) {
     return CHARSET.equals(StandardCharsets.UTF_8) ? inUtf8 : Cause.LOCALE;

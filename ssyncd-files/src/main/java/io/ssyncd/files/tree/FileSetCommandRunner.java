@@ -12,10 +12,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs a file set's {@code check} and {@code reload} commands, with the same safety rules as hooks.
+ * Runs a file set's {@code check} and {@code reload} commands. Like the daemon's hook scripts, each
+ * program must pass a file safety check and is subject to a timeout.
  */
 final class FileSetCommandRunner {
-  /** Must be shorter than the time for which the leader waits for a member to prepare a version. */
+  /**
+   * The timeout of the check command. It must be shorter than the time for which the leader waits
+   * for a member to prepare a version.
+   */
   private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(50);
 
   private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(60);

@@ -34,7 +34,10 @@ final class FileSetScanResult {
    */
   final Set<String> unsupported = new TreeSet<>();
 
-  /** Paths that cannot be published as they are. {@link #entries} has their actual state. */
+  /**
+   * The paths that cannot be published in their current state, each with the cause. {@link
+   * #entries} still describes them as they are on disk.
+   */
   final Map<String, Cause> withheld = new TreeMap<>();
 
   /**
@@ -59,7 +62,8 @@ final class FileSetScanResult {
    *
    * @param root the attributes of the top directory
    * @param mountPoints the mount points below the top directory
-   * @param abandoned see {@link FileSetScanner#scan}
+   * @param abandoned the directories that a version deleted but that remain on disk because they
+   *     contain ignored files
    */
   FileSetScanResult(FileStat root, Set<String> mountPoints, Set<String> abandoned) {
     this.root = root;

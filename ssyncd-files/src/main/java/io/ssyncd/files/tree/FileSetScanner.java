@@ -40,7 +40,10 @@ import org.slf4j.LoggerFactory;
 final class FileSetScanner {
   private static final Logger log = LoggerFactory.getLogger(FileSetScanner.class);
 
-  /** Java encodes file names according to the locale in which the JVM was started. */
+  /**
+   * The error text for a file name that Java cannot encode, which depends on the locale in which
+   * the JVM was started.
+   */
   private static final String UNENCODABLE_NAME_MESSAGE =
       "has a name that the daemon's locale cannot represent. Start the daemon with LC_ALL=C.UTF-8";
 
@@ -68,11 +71,11 @@ final class FileSetScanner {
   }
 
   /**
-   * Reads it.
+   * Scans the directory and returns the entries found.
    *
-   * @param abandoned directories that are none of the tree's while all that is in them is left
-   *     alone
-   * @throws RefusedException if there is no such directory
+   * @param abandoned the directories that a version deleted but that remain on disk; they are left
+   *     out of the result while they contain only ignored files
+   * @throws RefusedException if the directory does not exist
    */
   FileSetScanResult scan(ScanDepth depth, Set<String> abandoned)
       throws IOException, RefusedException {
@@ -100,7 +103,7 @@ final class FileSetScanner {
     }
   }
 
-  /** See {@link FileSetExcludeRules#selectedEntries}. */
+  /** Returns the entries of a version that the file set's {@code only} setting selects. */
   Manifest selectedEntries(Manifest version) {
     return excludes.selectedEntries(version);
   }
@@ -121,7 +124,8 @@ final class FileSetScanner {
       if (excludes.isExcluded(path)) {
         boolean unused = named && found.ignored.add(path);
         if (excludes.isVimProbe(path) && hasContent(file)) {
-          // The file cannot be published, because members of release 1.0.0 ignore this name.
+          // This is a user's file with the name of vim's temporary test file. It cannot be
+          // published, because members of release 1.0.0 ignore that name.
           found.addMisnamed(path, Cause.RESERVED);
         }
       } else if (!named) {

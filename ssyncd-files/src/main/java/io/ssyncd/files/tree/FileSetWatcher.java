@@ -92,8 +92,8 @@ final class FileSetWatcher implements Closeable {
     this.service = open(root);
     this.directoryKey = readDirectoryKey();
     this.scannedNanos = nanoClock.getAsLong();
-    this.changedNanos =
-        scannedNanos - settle.toNanos(); // This makes the first scan due immediately.
+    // Backdate the last change by one quiet period, so that the first scan is due immediately.
+    this.changedNanos = scannedNanos - settle.toNanos();
   }
 
   private static @Nullable WatchService open(Path root) {
@@ -139,7 +139,10 @@ final class FileSetWatcher implements Closeable {
     return nanoClock.getAsLong() - changedNanos >= settle.toNanos();
   }
 
-  /** Whether the last scan still describes what is to be published. */
+  /**
+   * Returns whether the result of the last scan can still be published. That is the case if no file
+   * has changed since, or if the wait for a quiet period has timed out.
+   */
   boolean isScanCurrent() {
     processEvents();
     return debouncer.isForced() || (!changed && complete);
@@ -216,7 +219,7 @@ final class FileSetWatcher implements Closeable {
     try {
       return Files.readAttributes(root, BasicFileAttributes.class).fileKey();
     } catch (IOException e) {
-      return null; // The next scan reports the missing directory.
+      return null; // Ignore the error, because the next scan reports the missing directory.
     }
   }
 

@@ -122,7 +122,10 @@ final class JournaledTreeSwitcher {
         target, plan, unfinished == null ? Manifest.EMPTY : unfinished.manifest(), live);
   }
 
-  /** Returns whether so many files are missing that their deletion must not be kept as an edit. */
+  /**
+   * Returns whether more than half of the installed version's files are missing. Such a loss is
+   * treated as an accident, so the files are restored instead of staying deleted.
+   */
   private boolean isEmptied(FileSetVersionMarker held, FileSetScanResult live) {
     try {
       FileContentCollector.rejectMassDeletion(
@@ -137,7 +140,8 @@ final class JournaledTreeSwitcher {
     try {
       return reader.scan(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
-      throw new IOException(e.getMessage(), e); // The file set's directory is missing.
+      // The scan is refused only if the file set's directory is missing.
+      throw new IOException(e.getMessage(), e);
     }
   }
 
@@ -201,8 +205,8 @@ final class JournaledTreeSwitcher {
       SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
       throws IOException {
     long held = trees.base().version();
-    // The member that published a first version did have that version's files, although its
-    // directory has no version marker.
+    // The member that published the very first version has no version marker yet, but its directory
+    // held that version's files. Use that version as the base of its edits.
     boolean authored = held == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -232,7 +236,10 @@ final class JournaledTreeSwitcher {
     conflictCopies.sync();
   }
 
-  /** See {@link io.ssyncd.files.LocalTree#preserveRolledBack}. */
+  /**
+   * Saves the changes of a rolled-back version as conflict copies, taken from the blob store.
+   * Changes that the directory still has, or that are already saved, are skipped.
+   */
   void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
     FileSetVersionMarker held = markers.live();
     Map<String, TreeEntry> live = scan(held).entries;

@@ -190,10 +190,10 @@ final class LiveDirectoryUpdate {
 
   /** What to do with a directory that cannot be deleted because it still has contents. */
   private enum IfNotEmpty {
-    /** Moves it to a conflict copy, because the new version needs its path. */
+    /** Moves the directory to a conflict copy, because the new version needs its path. */
     PRESERVE,
 
-    /** Leaves it in place and records it as abandoned. */
+    /** Leaves the directory in place, and records that it is no longer part of the file set. */
     ABANDON
   }
 
@@ -231,8 +231,8 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!wasCompleteAtScan(
-          // A directory that was already correct at the scan has been deleted since, and that
-          // deletion is kept as an edit.
+          // Create the missing directory, unless it was already correct at the scan. In that case a
+          // user has deleted it since, and the deletion stays as a local edit.
           entry)) {
         installNewDirectory(entry);
       }
@@ -282,8 +282,9 @@ final class LiveDirectoryUpdate {
     TreeEntry sent = incoming.get(path);
     if (seen != null && entry.equalsIgnoringTime(found)) {
       if (entry.equalsIgnoringTime(sent)) {
-        tree.setModifiedTime(
-            entry, seen); // An edit made since the scan is newer than the version, so it is kept.
+        // The file was already correct at the scan. Do not rewrite it, because any edit made since
+        // then is newer than the version.
+        tree.setModifiedTime(entry, seen);
       }
       return;
     }

@@ -166,7 +166,10 @@ final class PublishableTreeBuilder {
     return Manifest.of(entries.values());
   }
 
-  /** Returns whether two scans differ in a path that may still delay a reload. */
+  /**
+   * Returns whether a file changed between two scans. Continuously changing files, which a reload
+   * no longer waits for, do not count.
+   */
   boolean hasEditsBetween(FileSetScanResult earlier, FileSetScanResult later) {
     Set<String> edited = new HashSet<>(earlier.entries.keySet());
     later.entries.forEach(

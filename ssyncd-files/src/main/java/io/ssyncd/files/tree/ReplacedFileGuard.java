@@ -42,8 +42,8 @@ final class ReplacedFileGuard {
   }
 
   /**
-   * Records the path that is about to be replaced or deleted. The caller must call {@link #discard}
-   * afterwards.
+   * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
+   * call {@link #discard} afterwards.
    */
   void recordOriginalPath(String path) throws IOException {
     Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));

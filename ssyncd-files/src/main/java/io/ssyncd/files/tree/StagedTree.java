@@ -74,8 +74,8 @@ final class StagedTree {
       throws IOException, RefusedException {
     createEmptyTempRoot(live);
     boolean stageAllFiles = programs.hasCheckCommand();
-    // Files that equal the live ones are needed only for the check command, and are deleted
-    // afterwards.
+    // Files that equal those in the live directory are staged only for the check command, and are
+    // deleted after it has run.
     Set<String> same = new HashSet<>();
     int written = 0;
     for (TreeEntry entry : next.entries()) {

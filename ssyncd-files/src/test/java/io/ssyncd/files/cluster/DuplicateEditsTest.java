@@ -13,7 +13,10 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A roll-back preserves an edit that was equal to the version of another member. */
+/**
+ * Tests that a rollback saves a conflict copy of a local edit that was identical to the version
+ * another member published.
+ */
 class DuplicateEditsTest {
   private static final List<String> MEMBERS = List.of("a", "b", "c");
 

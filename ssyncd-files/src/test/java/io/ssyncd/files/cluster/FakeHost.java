@@ -36,23 +36,23 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A host's files in memory: they outlive the processes that use them, each of which has a {@link
- * Process}. A file with the text {@code refuse NAME} does not pass the check of that host; with
- * {@code crash NAME} its service cannot read the tree.
+ * Simulates a host's file set in memory. The files survive daemon restarts, and each daemon run
+ * accesses them through its own {@link Process}. A file with the text {@code refuse NAME} fails the
+ * check command on host NAME. A file with {@code crash NAME} fails the reload on that host.
  */
 final class FakeHost {
   final String name;
 
-  /** The live tree: texts by path. */
+  /** The contents of the files in the live directory, by path. */
   final SortedMap<String, String> live = new TreeMap<>();
 
-  /** What the service has read last. */
+  /** The file contents that the simulated service loaded at its last successful reload, by path. */
   SortedMap<String, String> service = new TreeMap<>();
 
   final List<Map<String, String>> conflictCopies = new ArrayList<>();
   private final Map<DisplacedEdit, String> displaced = new LinkedHashMap<>();
 
-  /** What its tree reports as withheld. */
+  /** The paths that this host reports as excluded from publishing. */
   volatile List<WithheldPath> withheld = List.of();
 
   final Map<Hash, byte[]> blobs = new HashMap<>();
@@ -71,7 +71,7 @@ final class FakeHost {
   private @Nullable String dies;
   private boolean died;
 
-  /** Its service adds this host to {@code reloads} whenever it reads the tree. */
+  /** Creates a host that appends its name to {@code reloads} each time its service reloads. */
   FakeHost(String name, List<String> reloads) {
     this.name = name;
     this.reloads = reloads;
@@ -80,7 +80,8 @@ final class FakeHost {
   synchronized void edit(String path, String text) {
     live.put(path, text);
     edited = true;
-    if (journal != null) { // as on a disk, whoever ends the switch puts it aside
+    // As on a real disk, an edit made during an interrupted version switch becomes a conflict copy.
+    if (journal != null) {
       conflictCopies.add(new TreeMap<>(Map.of(path, text)));
     }
   }
@@ -97,7 +98,7 @@ final class FakeHost {
     return version;
   }
 
-  /** All texts that are on this host somewhere. */
+  /** Returns the contents of all live files, conflict copies and blobs on this host. */
   synchronized Set<String> texts() {
     Set<String> texts = new HashSet<>(live.values());
     conflictCopies.forEach(some -> texts.addAll(some.values()));
@@ -106,41 +107,44 @@ final class FakeHost {
   }
 
   /**
-   * Its next process dies in the midst of an operation: stage, switch, acknowledge, reload or
-   * collect.
+   * Schedules a daemon crash during the named operation: stage, switch, acknowledge, reload or
+   * collect. Null cancels the crash.
    */
   synchronized void dieAt(@Nullable String operation) {
     dies = operation;
   }
 
-  /** Whether its process has died by {@link #dieAt}. */
+  /** Returns whether the crash scheduled with {@link #dieAt} has occurred. */
   synchronized boolean isDead() {
     return died;
   }
 
-  /** Nothing of its live tree can be changed. */
+  /** Sets whether attempts to apply a version to the live directory fail with an I/O error. */
   synchronized void setImmutable(boolean is) {
     immutable = is;
   }
 
-  /** Somebody copies files into the live tree still. */
+  /** Sets whether a user is still copying files into the live directory. */
   synchronized void setCopyInProgress(boolean is) {
     copying = is;
     edited = true;
   }
 
-  /** Its new service knows a text no longer: the check refuses that from now on. */
+  /** Makes the check command reject files with the given content, as an upgraded service might. */
   synchronized void rejectInCheck(String text) {
     outdated = text;
   }
 
-  /** Its tree holds what no set may; empty if it does not. */
+  /**
+   * Makes scans of the live directory fail with the given message. An empty message lets scans
+   * succeed again.
+   */
   synchronized void setScanFailure(String why) {
     unreadable = why;
     edited = true;
   }
 
-  /** Its disk is replaced by an empty one. */
+  /** Deletes all files and state, as if the disk had been replaced. */
   synchronized void wipeDisk() {
     live.clear();
     blobs.clear();
@@ -152,22 +156,25 @@ final class FakeHost {
     journal = null;
   }
 
-  /** Its data directory is gone, and its live tree is not. */
+  /** Deletes all blobs but keeps the live directory, as if the data directory had been lost. */
   synchronized void deleteBlobs() {
     blobs.clear();
   }
 
-  /** Somebody deletes what it keeps of a text. */
+  /** Deletes the blob with the given content. */
   synchronized void deleteBlobs(String text) {
     blobs.remove(Hash.of(text.getBytes(StandardCharsets.UTF_8)));
   }
 
-  /** Its contents rot, but for the live tree. */
+  /** Corrupts all blobs but leaves the live directory intact. */
   synchronized void corruptBlobs() {
     blobs.replaceAll((hash, bytes) -> new byte[] {1});
   }
 
-  /** A new process: what another one had begun is brought to its end. */
+  /**
+   * Simulates a daemon start. Kills the previous process and completes any version switch that it
+   * left unfinished.
+   */
   synchronized Process start(FileSet set) {
     if (process != null) {
       process.dead = true;
@@ -209,7 +216,10 @@ final class FakeHost {
     return new Manifest(entries);
   }
 
-  /** The ends of one process at this host's files. */
+  /**
+   * The live directory and blob store as seen by one run of the daemon. Most operations fail after
+   * the simulated process has died.
+   */
   final class Process implements LocalTree, BlobStore {
     private FileSet set;
     private final Map<Long, Manifest> staged = new HashMap<>();
@@ -220,7 +230,7 @@ final class FakeHost {
       this.set = set;
     }
 
-    /** The same tree by another configuration. */
+    /** Reopens this process's view of the files with a new file set configuration. */
     Process of(FileSet next) {
       set = next;
       dead = false;

@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Members die at every step, others publish at once, refuse, or do not reload; in the end all are
- * equal, and nothing that anybody wrote is lost.
+ * Injects random crashes, concurrent publishes, failed checks and failed reloads. All members must
+ * end up with identical files, and no written content may be lost.
  */
 class FaultsTest {
   private static final Logger log = LoggerFactory.getLogger(FaultsTest.class);
@@ -82,9 +82,11 @@ class FaultsTest {
     if (random.nextInt(4) == 0) {
       cluster.nodes.log.elect(pick(MEMBERS, random));
     }
-    // Whoever dies does so within its next publication, if it has a part in one.
+    // A scheduled crash occurs only when the member next takes part in a publish, so it may not
+    // have happened yet.
     restartDeadMembersAndElectLeader(cluster);
-    // Edits stay on their member until it publishes them, so each member gets a turn.
+    // Local edits are not replicated until their member publishes them, so publish from every
+    // member.
     FilesCluster.awaitThat(
         "all are equal",
         () -> {
@@ -100,7 +102,7 @@ class FaultsTest {
     assertThat(kept).containsAll(written);
   }
 
-  /** Operators bring the dead back, elect where nobody leads, and correct what is bad. */
+  /** Restarts crashed members, and elects member "b" if the cluster has no leader. */
   private static void restartDeadMembersAndElectLeader(FilesCluster cluster) throws Exception {
     for (String member : MEMBERS) {
       if (cluster.host(member).isDead()) {
@@ -113,7 +115,10 @@ class FaultsTest {
     }
   }
 
-  /** Tries again until nothing is in its way. */
+  /**
+   * Repairs the injected faults and publishes once from the given member. Returns whether the
+   * version was applied and reloaded successfully within three seconds.
+   */
   private boolean tryPublish(FilesCluster cluster, String author) throws Exception {
     restartDeadMembersAndElectLeader(cluster);
     for (String member : MEMBERS) {
@@ -127,7 +132,10 @@ class FaultsTest {
         .get();
   }
 
-  /** Not if somebody has edited since, as operators do: the next version ends that. */
+  /**
+   * Waits about one second for all members to have identical files. Returns false if they still
+   * differ, for example because of an unpublished edit.
+   */
   private static boolean isEqualSoon(FilesCluster cluster) throws InterruptedException {
     for (int i = 0; i < 200 && !cluster.isEqual(MEMBERS); i++) {
       TimeUnit.MILLISECONDS.sleep(5);

@@ -25,7 +25,7 @@ class FileSetRolloutPlannerTest {
           (member, set) -> states.get(member.name()),
           (member, version) -> reloads.add(member.name()));
 
-  /** The first of them holds the service address. */
+  /** Creates members with the given names. The first member holds the VIP. */
   private static List<ClusterLink.Member> members(String... names) {
     List<ClusterLink.Member> all = new ArrayList<>();
     for (String name : names) {
@@ -167,7 +167,10 @@ class FileSetRolloutPlannerTest {
     assertThat(steps.nextStep(live, members("lb1", "lb2"), 0)).isEqualTo(move(State.PROVEN, ""));
   }
 
-  /** Its disk is full, or a file cannot be changed: else two versions would be live. */
+  /**
+   * A member can fail to apply a version because of a full disk or an immutable file. Without a
+   * rollback, members would run different versions.
+   */
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() {
     FileSetStepProgress failed = FileSetStepProgress.refused(VERSION, "not permitted");

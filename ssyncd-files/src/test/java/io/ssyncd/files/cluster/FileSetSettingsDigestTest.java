@@ -25,7 +25,10 @@ class FileSetSettingsDigestTest {
         .containsExactly("path", "reload", "keep");
   }
 
-  /** 1.0.0 publishes nothing while its value for exclude differs from another member's. */
+  /**
+   * Release 1.0.0 does not know the {@code only} setting, but refuses to publish while its hash of
+   * {@code exclude} differs from another member's.
+   */
   @Test
   void onlySettingChangesExcludeHashComparedByOlderReleases() {
     List<String> none = List.of();

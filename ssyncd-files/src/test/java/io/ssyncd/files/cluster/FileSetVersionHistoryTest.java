@@ -35,7 +35,7 @@ class FileSetVersionHistoryTest {
     return new FileSetLogEntry.ChangeState("web", version, to, to == State.PROVEN ? "" : "why");
   }
 
-  /** Stages a version and proves it; returns its number. */
+  /** Moves a new version through the states STAGED, LIVE and PROVEN, and returns its number. */
   private long prove(String tree) {
     assertThat(apply(stage(table.historyOf("web").newestNumber(), tree)))
         .isEqualTo(Outcome.APPLIED);

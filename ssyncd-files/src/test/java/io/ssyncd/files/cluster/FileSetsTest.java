@@ -303,7 +303,7 @@ class FileSetsTest {
     assertThat(cluster.reloads).containsExactly("b");
   }
 
-  /** By its own word. */
+  /** Returns whether the member's own status reports that its files match the current version. */
   private boolean isEqual(String member) {
     return cluster.sets(member).status().get(0).members().stream()
         .anyMatch(each -> each.name().equals(member) && each.equal());
@@ -316,7 +316,10 @@ class FileSetsTest {
         .orElseThrow();
   }
 
-  /** A scan may come due in the midst of it, and operators may ask for one. */
+  /**
+   * A periodic or operator-requested scan can run in the middle of a copy, and must not publish the
+   * partial files.
+   */
   @Test
   void doesNotPublishWhileFilesAreBeingCopied() throws Exception {
     begin(true, "a", "b");
@@ -332,7 +335,10 @@ class FileSetsTest {
     awaitThat("it is there", () -> "whole".equals(cluster.host("a").live().get("index")));
   }
 
-  /** The member is edited so quickly that it never sees its files equal to the live version. */
+  /**
+   * The edits follow each other so quickly that the publishing member never sees its files match
+   * the live version.
+   */
   @Test
   void publishesARefusedEditAgainAfterAnotherEdit() throws Exception {
     begin(true, "a", "b");
@@ -343,7 +349,8 @@ class FileSetsTest {
     author.edit("index", "wanted");
     awaitThat("the edit is refused", () -> warnings("a").contains("files-unpublished"));
 
-    // While b is locked, the second edit cannot go live before a has become unsettled.
+    // Holding the lock of host b keeps the second edit from going live until a copy is marked as in
+    // progress on host a.
     synchronized (cluster.host("b")) {
       cluster.host("b").rejectInCheck("");
       int versions = cluster.sets("a").history(SET).size();
@@ -358,7 +365,7 @@ class FileSetsTest {
     awaitThat("it is published", () -> "wanted".equals(cluster.host("b").live().get("index")));
   }
 
-  /** Else what one leaves out already would be deleted on the others. */
+  /** Otherwise files that only one member excludes would be deleted on the other members. */
   @Test
   void refusesToPublishWhileMembersHaveDifferentExcludes() throws Exception {
     begin(false, "a", "b");
@@ -420,7 +427,10 @@ class FileSetsTest {
     awaitThat("all is well", () -> warnings("a").isEmpty());
   }
 
-  /** A service that was upgraded may refuse its old configuration, and then takes a new one. */
+  /**
+   * An upgraded service may reject its old configuration. The rollback then fails, but a new
+   * version must still be accepted.
+   */
   @Test
   void publishesNewVersionAfterRollbackFails() throws Exception {
     begin(false, "a", "b");
@@ -560,7 +570,10 @@ class FileSetsTest {
     assertThat(cluster.sets("c").read(SET, two, 2)).isEqualTo(Bytes.utf8("tw").toArray());
   }
 
-  /** Else the first host would take its old files for an edit of the new ones. */
+  /**
+   * Otherwise the host that made the dry run would mistake its old files for a local edit of the
+   * new version.
+   */
   @Test
   void appliesVersionIdenticalToRevertedLocalDryRun() throws Exception {
     begin(false, "a", "b", "c");

@@ -20,7 +20,10 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Members a, b and so on with one set, {@code web}; those called w are witnesses. */
+/**
+ * An in-process test cluster that replicates one file set, {@code web}. Members whose names start
+ * with "w" are witnesses.
+ */
 final class FilesCluster implements AutoCloseable {
   static final String SET = "web";
 
@@ -38,14 +41,17 @@ final class FilesCluster implements AutoCloseable {
   final TestCluster nodes;
   final Map<String, FakeHost> hosts = new TreeMap<>();
 
-  /** Who has reloaded, in order. */
+  /** The names of the members whose service has reloaded, in reload order. */
   final List<String> reloads = FakeHost.log();
 
   private final Map<String, ClusterFiles> files = new TreeMap<>();
   private final Path directory;
   private final boolean auto;
 
-  /** The {@code only} patterns of the members that start from now on. */
+  /**
+   * The value of the file set's {@code only} setting, which selects the replicated names. Applies
+   * to members started afterwards.
+   */
   List<String> only = List.of();
 
   FilesCluster(Path directory, boolean auto, String... names) throws LogRefusedException {
@@ -70,7 +76,7 @@ final class FilesCluster implements AutoCloseable {
     return setExcluding();
   }
 
-  /** The set with other excludes. */
+  /** Returns the configuration of the test's file set with the given exclude patterns. */
   FileSet setExcluding(String... names) {
     return new FileSet(
         SET,
@@ -95,7 +101,10 @@ final class FilesCluster implements AutoCloseable {
     return List.of(made);
   }
 
-  /** Where a member remembers how its sets stand; it makes that itself. */
+  /**
+   * Returns the directory in which the member persists its file set state. The member creates the
+   * directory.
+   */
   Path stateDirectory(String name) {
     return directory.resolve("files-" + name);
   }
@@ -112,7 +121,10 @@ final class FilesCluster implements AutoCloseable {
     return sets(by).publish(SET, Optional.empty(), "", false, false);
   }
 
-  /** Writes a file there, publishes the tree, and waits for what becomes of it. */
+  /**
+   * Writes a file on the given member, publishes a version, and waits until the rollout has
+   * succeeded or failed.
+   */
   FileSetVersion publish(String by, String path, String text) {
     host(by).edit(path, text);
     return publish(by).orTimeout(30, TimeUnit.SECONDS).join();
@@ -122,7 +134,7 @@ final class FilesCluster implements AutoCloseable {
     return nodes.nodes.containsKey(name);
   }
 
-  /** Ends a member as the death of its process would. */
+  /** Stops the member abruptly, as if its process had crashed. */
   void kill(String name) {
     host(name).start(set());
     files.remove(name).close();
@@ -134,7 +146,10 @@ final class FilesCluster implements AutoCloseable {
     nodes.start(name);
   }
 
-  /** The living hold the same, and their services have read it. */
+  /**
+   * Waits until the given members have the same version and files, and their services have loaded
+   * those files.
+   */
   void awaitEqual(Collection<String> members) {
     await("equal trees on " + members)
         .atMost(TestCluster.PATIENCE)
@@ -154,7 +169,7 @@ final class FilesCluster implements AutoCloseable {
                         && host.service().equals(first.live()));
   }
 
-  /** Who has the service address, by the word of each member. */
+  /** Returns the VIP holder as seen by each member, keyed by the observing member's name. */
   Map<String, String> vipHolderByMember() {
     Map<String, String> holders = new TreeMap<>();
     files.forEach(
@@ -165,7 +180,7 @@ final class FilesCluster implements AutoCloseable {
     return holders;
   }
 
-  /** A member holds the current version, and knows of none that is on its way. */
+  /** Waits until the member has applied the current version and knows of no rollout in progress. */
   void awaitVersion(String member) {
     awaitThat(
         member + " is there",

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Edits on several members, and the warnings about those that leave the live directory. */
+/**
+ * Tests concurrent edits on several members, and the warnings about edits that are moved to
+ * conflict copies.
+ */
 class MergingTest {
   private static final List<String> HOLDERS = List.of("a", "b", "c");
   private static final List<String> ALL = List.of("a", "b", "c", "w");

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The author of a version crashes before it acknowledges the version. */
+/**
+ * Tests recovery when a member crashes after proposing a file set version but before recording
+ * locally that it published the version.
+ */
 class OwnVersionTrackerTest {
   @TempDir Path directory;
   private FilesCluster cluster;

@@ -25,8 +25,9 @@ class RecentVersionProposalsTest {
     proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
 
-    proposals.add(
-        0, manifest, ProposalSource.IMPORTED); // of another directory, which nobody has undone
+    // A proposal imported from another directory is not withdrawn together with proposals from the
+    // live directory.
+    proposals.add(0, manifest, ProposalSource.IMPORTED);
     proposals.withdrawLiveProposals();
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
   }

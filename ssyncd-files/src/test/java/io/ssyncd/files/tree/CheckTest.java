@@ -20,7 +20,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real programs in a mount namespace: they see a version where it will be. */
+/**
+ * Tests real check and reload commands. The check runs in a mount namespace that shows the staged
+ * version at the path of the live directory.
+ */
 class CheckTest {
   @TempDir Path dir;
   private TestHost one;
@@ -41,7 +44,10 @@ class CheckTest {
     }
   }
 
-  /** A shell gets the directory as {@code $1}. */
+  /**
+   * Sets the second host's check command to a shell script, which receives the file set's directory
+   * as {@code $1}.
+   */
   private void check(String line) {
     two.check.addAll(List.of("/bin/sh", "-c", line, "check", two.etc.toString()));
   }
@@ -78,7 +84,10 @@ class CheckTest {
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "certs", "local");
   }
 
-  /** Its author may have gone on: the service must not be the first to see that. */
+  /**
+   * A user may have edited the files again after publishing. The service must not load those edits
+   * unchecked.
+   */
   @Test
   void checksUnpublishedEditsBeforeReload() throws Exception {
     check("! grep -q bad \"$1\"/a.cfg");
@@ -96,7 +105,7 @@ class CheckTest {
     assertThat(dir.resolve("reloads")).hasContent("read");
   }
 
-  /** A refusal would take a good version back from all members. */
+  /** Failing the reload because of an open file would roll back a valid version on all members. */
   @Test
   void reloadWaitsForFileOpenForWriting() throws Exception {
     check("true");
@@ -112,7 +121,10 @@ class CheckTest {
     two.tree().reload();
   }
 
-  /** Else the members differ, or it makes an edit for each edit, for ever. */
+  /**
+   * Keeping files written by the check command would make members differ, or trigger an endless
+   * series of new versions.
+   */
   @Test
   void discardsFilesWrittenByCheck() throws Exception {
     two.applyVersion(7, one.write("a.cfg", "old").write("b.cfg", "same").collect(), one);

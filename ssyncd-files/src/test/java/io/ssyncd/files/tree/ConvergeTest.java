@@ -23,9 +23,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Random changes, faster than anybody looks: what the watch makes of them is the same tree. */
+/**
+ * Tests that two hosts end up with identical files when random changes occur faster than the
+ * directory is scanned.
+ */
 class ConvergeTest {
-  /** Less than until a scan is due that nothing asked for. */
+  /**
+   * Shorter than the periodic scan interval, so that the test passes only if inotify events trigger
+   * the scans.
+   */
   private static final Duration TIMEOUT = Duration.ofSeconds(50);
 
   @TempDir Path dir;
@@ -61,7 +67,9 @@ class ConvergeTest {
     }
   }
 
-  /** Of what is there, whatever its watch knows. */
+  /**
+   * Returns the digest of the host's files from a fresh full scan that does not depend on inotify.
+   */
   private static Hash digest(TestHost host) throws Exception {
     FileSetExcludeRules excludes = new FileSetExcludeRules(host.set().exclude());
     FileSetScanner reader =
@@ -85,7 +93,9 @@ class ConvergeTest {
       try {
         change(root, random, "r" + i);
       } catch (FileSystemException e) {
-        continue; // it was deleted before, or is no directory
+        // The skipped change failed because its path was already deleted or its parent is not a
+        // directory.
+        continue;
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
@@ -105,7 +115,7 @@ class ConvergeTest {
               file,
               root.resolve("d" + random.nextInt(6)).resolve("f" + random.nextInt(600)),
               StandardCopyOption.ATOMIC_MOVE);
-      case 2 -> { // the same size and time
+      case 2 -> { // Change the content but keep the size and modification time.
         FileTime time = Files.getLastModifiedTime(file);
         byte[] bytes = Files.readAllBytes(file);
         bytes[0]++;

@@ -39,7 +39,7 @@ class DiskBlobStoreTest {
     return Arrays.stream(dir.resolve("blobs").toFile().listFiles()).map(File::toPath).toList();
   }
 
-  /** The only one. */
+  /** Asserts that the blob directory contains exactly one file, and returns that file. */
   private Path file() {
     assertThat(files()).hasSize(1);
     return files().get(0);
@@ -99,7 +99,7 @@ class DiskBlobStoreTest {
     assertThat(files()).hasSize(1);
   }
 
-  /** As a loss of power leaves it. */
+  /** A power loss can leave a pack file truncated or corrupt. */
   @Test
   void corruptOrTruncatedPackYieldsNoWrongDataAndCanBeReplaced() throws Exception {
     byte[] other = {1, 2, 3};
@@ -119,7 +119,8 @@ class DiskBlobStoreTest {
       assertThatThrownBy(() -> blobs.read(missing.get(0), 0, 9)).isInstanceOf(IOException.class);
 
       put();
-      restart(); // with the damaged one beside the good one
+      // After the restart above, the store contains both the damaged pack file and the intact one.
+      restart();
       blobs.retainOnly(List.of(HASH));
       assertThat(blobs.read(HASH, 0, 100)).as("at %d", at).isEqualTo(KEY);
     }
@@ -168,7 +169,10 @@ class DiskBlobStoreTest {
     assertThat(dir.resolve("blobs")).isEmptyDirectory();
   }
 
-  /** Two daemons with one data directory: the second ends once it finds that locked. */
+  /**
+   * A second daemon may open the same blob directory before it finds the data directory locked and
+   * exits.
+   */
   @Test
   void secondInstanceLeavesTempFilesAloneAndPruningDeletesStaleOnes() throws Exception {
     byte[] large = new byte[200_000];

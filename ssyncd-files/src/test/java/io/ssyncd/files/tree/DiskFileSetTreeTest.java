@@ -31,7 +31,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two hosts on a real disk: what one has, the other gets. */
+/**
+ * Tests collecting file set versions on one host and applying them on another, using real
+ * directories.
+ */
 class DiskFileSetTreeTest {
   @TempDir Path dir;
   private TestHost one;
@@ -117,7 +120,7 @@ class DiskFileSetTreeTest {
     assertThat(two.tree().conflictDirectories()).isEmpty();
   }
 
-  /** Two edits in a row: the first one's version comes while the second is there already. */
+  /** The version with the first edit goes live after the user has already made a second edit. */
   @Test
   void authorKeepsNewerEditWhileEarlierVersionGoesLive() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
@@ -131,11 +134,12 @@ class DiskFileSetTreeTest {
 
     Manifest second = one.collect();
     one.tree().switchTo(8, second);
-    assertThat(one.tree().switchTo(9, first)).isFalse(); // an old one again
+    // Version 9 above republished the content of the first version.
+    assertThat(one.tree().switchTo(9, first)).isFalse();
     assertThat(one.read("a")).isEqualTo("1");
   }
 
-  /** Files become directories, directories links, and the other way round. */
+  /** Covers changes between regular files, directories and symlinks. */
   @Test
   void replacesPathsWhoseFileTypeChanged() throws Exception {
     one.write("file", "1").write("dir/in/deep", "1").write("real/x", "1").link("link", "file");
@@ -169,7 +173,10 @@ class DiskFileSetTreeTest {
         .containsKeys("run", "run/new.cfg");
   }
 
-  /** Whoever may write to a directory in the set could else have root write anywhere. */
+  /**
+   * Otherwise any user with write access to the file set could make root write to an arbitrary
+   * path.
+   */
   @Test
   void doesNotFollowSymlinkWhereVersionHasDirectory() throws Exception {
     Path outside = Files.createDirectory(dir.resolve("outside"));
@@ -208,7 +215,10 @@ class DiskFileSetTreeTest {
     assertThat(one.collect().byPath()).containsOnlyKeys("half");
   }
 
-  /** As {@code slow-command >> file} does. */
+  /**
+   * A shell redirection such as {@code slow-command >> file} can keep a file open while a new
+   * version replaces it.
+   */
   @Test
   void preservesWritesThroughDescriptorOpenedBeforeSwitch() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
@@ -221,7 +231,10 @@ class DiskFileSetTreeTest {
     assertEqual();
   }
 
-  /** A scan after which the watch has nothing to tell. */
+  /**
+   * Scans the host's directory twice, so that all inotify watches are set and no further scan is
+   * pending.
+   */
   private static void scanUntilQuiet(TestHost host) throws Exception {
     host.tree().scan(ScanDepth.CHANGED_FILES);
     await("the scan after the watches were set")
@@ -230,7 +243,10 @@ class DiskFileSetTreeTest {
     host.tree().scan(ScanDepth.CHANGED_FILES);
   }
 
-  /** The kernel tells nothing of what is written through a hard link elsewhere. */
+  /**
+   * Edits a file through a hard link outside the watched directory, which produces no inotify
+   * event.
+   */
   private void editWithoutInotifyEvent(TestHost host, String path, String text) throws Exception {
     Path link = Files.createLink(dir.resolve("link-to-" + path), host.etc.resolve(path));
     scanUntilQuiet(host);
@@ -294,10 +310,11 @@ class DiskFileSetTreeTest {
     assertEqual();
   }
 
-  /** Of such a one only the changed files are staged. */
+  /** For a directory that exists at staging time, only the changed files are staged. */
   @Test
   void restoresCompleteDirectoryDeletedAfterStaging() throws Exception {
-    one.write("dir/a", "1").write("dir/b", "1").write("other", "1"); // Most files go.
+    // Deleting "dir" later in this test removes most files of the file set.
+    one.write("dir/a", "1").write("dir/b", "1").write("other", "1");
     Files.setAttribute(one.etc.resolve("dir"), "unix:mode", 0710);
     two.applyVersion(7, one.collect(), one);
     Manifest next = one.write("dir/a", "2").collect();
@@ -308,7 +325,7 @@ class DiskFileSetTreeTest {
     assertEqual();
   }
 
-  /** The leader gives a member time for as long as that gets on. */
+  /** The leader extends a member's staging timeout for as long as the member reports progress. */
   @Test
   void stagingYieldsToSessionTrafficAndReportsProgress() throws Exception {
     Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
@@ -362,7 +379,7 @@ class DiskFileSetTreeTest {
     assertThat(one.read("a")).isEqualTo("1");
   }
 
-  /** It would read back as an edit of this host. */
+  /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
   void refusesOwnerThatHasDifferentLocalName() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
@@ -384,7 +401,7 @@ class DiskFileSetTreeTest {
         () -> one.tree().stage(7, new Manifest(List.of(numbered))));
   }
 
-  /** Else the package's old files, which lie under it, would go to all members. */
+  /** Otherwise the outdated files underneath the mount point would be published to all members. */
   @Test
   void filesExposedByUnmountingBindMountAreNotAnEdit() throws Exception {
     two.write("a", "of the package");
@@ -402,7 +419,9 @@ class DiskFileSetTreeTest {
     assertThat(two.tree().liveVersion()).isZero();
   }
 
-  /** {@code rsync --delete} from a place of one's own, or {@code git clean}. */
+  /**
+   * Commands such as {@code rsync --delete} and {@code git clean} can delete the .ssyncd directory.
+   */
   @Test
   void keepsLiveVersionWhenInternalDirectoryIsDeleted() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
@@ -416,7 +435,7 @@ class DiskFileSetTreeTest {
         .isEqualTo(7);
   }
 
-  /** Prepared beside it, or the one from before the last change, and renamed. */
+  /** Deployments and manual rollbacks often rename a prepared directory into place. */
   @Test
   void treatsReplacedRootDirectoryAsEdit() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);

@@ -29,7 +29,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Merges on a real disk, and the copies of what they replace. Both hosts begin at version 7. */
+/**
+ * Tests merging versions with local edits on a real disk, and the conflict copies of replaced
+ * edits. Each test starts with version 7 applied on the second host.
+ */
 class DisplacedTest {
   @TempDir Path dir;
   private TestHost one;
@@ -50,7 +53,7 @@ class DisplacedTest {
     two.close();
   }
 
-  /** Returns the reported copies as "path cause content". */
+  /** Returns each reported conflict copy as a string of the form "path cause content". */
   private List<String> copies() throws IOException {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
@@ -108,7 +111,10 @@ class DisplacedTest {
     assertThat(copies()).containsExactly("a BEING_WRITTEN 1!");
   }
 
-  /** The user writes after the switch's last look at the file, just before the rename. */
+  /**
+   * The user writes the file after ssyncd last checked it, immediately before ssyncd replaces or
+   * deletes it.
+   */
   @ParameterizedTest
   @CsvSource({
     "rename,a,true",
@@ -216,7 +222,10 @@ class DisplacedTest {
     assertThat(copies()).isEmpty();
   }
 
-  /** After the first rename, the rest of the deletions would pass for an ordinary edit. */
+  /**
+   * After the first missing file has been restored, the remaining deletions could be mistaken for
+   * an ordinary local edit.
+   */
   @Test
   void anEmptiedDirectoryIsRefilledEvenIfTheSwitchIsInterrupted() throws Exception {
     Files.delete(two.etc.resolve("a"));
@@ -258,7 +267,10 @@ class DisplacedTest {
     assertThat(two.readConflictCopy(7, "d~/x")).isEqualTo("mine");
   }
 
-  /** The check passes as long as only one of the files a and b differs from version 7. */
+  /**
+   * Configures a reload command, and a check command that fails only if both files "a" and "b"
+   * differ from version 7.
+   */
   private void configureCheckAndReload() {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root makes a mount namespace");
     two.check.addAll(
@@ -298,7 +310,10 @@ class DisplacedTest {
     assertThat(dir.resolve("reloaded")).exists();
   }
 
-  /** The staged tree of a check has the number 0, and is deleted when the check has passed. */
+  /**
+   * Returns an observer that edits the file after each successful check. It detects the end of a
+   * check by the deletion of staging directory 0.
+   */
   private DiskWriteObserver afterEachCheck(String path, Supplier<String> text) {
     return what -> {
       try {

@@ -36,7 +36,10 @@ class FileSetExcludeRulesTest {
     assertThat(excludes.isExcluded(path)).isTrue();
   }
 
-  /** A file that stays behind for its name is missed late. */
+  /**
+   * A file that is wrongly excluded by name is silently not replicated, and operators may notice
+   * only much later.
+   */
   @ParameterizedTest
   @ValueSource(
       strings = {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real events, and a clock of the test's. */
+/** Tests scan scheduling with real inotify events and a clock that the test advances. */
 class FileSetWatcherTest {
   private static final Duration SETTLE = Duration.ofMillis(100);
 
@@ -35,7 +35,7 @@ class FileSetWatcherTest {
     watch.close();
   }
 
-  /** Until no directory is new to it. */
+  /** Simulates scans of the given directories until all are watched and no further scan is due. */
   private void scan(String... directories) {
     do {
       advanceClock(SETTLE);
@@ -50,7 +50,10 @@ class FileSetWatcherTest {
     clock.addAndGet(time.toNanos());
   }
 
-  /** The kernel tells in its own time; ours does not reach the scan that is due anyway. */
+  /**
+   * Advances the test clock until an asynchronous inotify event makes a scan due. The clock stays
+   * below the periodic scan interval.
+   */
   private void awaitChange() {
     await()
         .atMost(Duration.ofSeconds(30))
@@ -125,7 +128,10 @@ class FileSetWatcherTest {
     assertThat(watch.isSettled()).isTrue();
   }
 
-  /** As when the kernel has no watches left: what can be watched is, and the rest is looked at. */
+  /**
+   * Simulates reaching the inotify watch limit. Directories that cannot be watched must be polled
+   * instead.
+   */
   @Test
   void scansMoreOftenWhenDirectoryCannotBeWatched() throws Exception {
     watch.onScanStart();
@@ -139,7 +145,7 @@ class FileSetWatcherTest {
     assertThat(watch.isFullyWatched()).isTrue();
   }
 
-  /** Deployed beside it, and renamed. */
+  /** Deployments often prepare a new directory and rename it into place. */
   @Test
   void detectsReplacedRootDirectory() throws Exception {
     scan("");

@@ -27,7 +27,10 @@ class NativeFilesTest {
     assertThat(NativeFiles.isBeingWritten(dir.resolve("missing"))).isFalse();
   }
 
-  /** The signal that tells the holder of a lease would end this process. */
+  /**
+   * The probe takes a file lease, and the default lease-break signal (SIGIO) would terminate the
+   * JVM.
+   */
   @Test
   void leaseProbeNeitherFailsWritersNorKillsProcess() throws Exception {
     Path file = Files.createFile(dir.resolve("a"));

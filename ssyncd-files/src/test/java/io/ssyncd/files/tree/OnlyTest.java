@@ -15,7 +15,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Sets that select some names of a directory. */
+/**
+ * Tests file sets whose {@code only} setting restricts replication to selected names in a
+ * directory.
+ */
 class OnlyTest {
   private static final List<String> ONLY = List.of("a.cfg", "*.map", "certs/");
 
@@ -50,7 +53,10 @@ class OnlyTest {
     }
   }
 
-  /** Such a version predates the setting, or comes from a member that runs 1.0.0. */
+  /**
+   * A version contains unselected paths if it predates the {@code only} setting or was published by
+   * release 1.0.0.
+   */
   @Test
   void aVersionWithUnselectedPathsChangesNoneOfThem() throws Exception {
     two.write("b.cfg", "mine").write("c.cfg", "same").write("other/x", "mine");

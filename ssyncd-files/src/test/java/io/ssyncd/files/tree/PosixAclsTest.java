@@ -21,7 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Permissions never widen, with the kernel's real ACLs. */
+/** Tests with real POSIX ACLs that replication never widens a file's permissions. */
 class PosixAclsTest {
   @TempDir Path dir;
   private TestHost one;
@@ -39,7 +39,10 @@ class PosixAclsTest {
     two.close();
   }
 
-  /** The result of {@code chmod MODE; setfacl -m u:65534:NAMED}. */
+  /**
+   * Returns the binary ACL attribute that {@code chmod MODE; setfacl -m u:65534:NAMED} would
+   * produce.
+   */
   private static byte[] acl(int mode, int named) {
     ByteBuffer acl = ByteBuffer.allocate(44).order(ByteOrder.LITTLE_ENDIAN).putInt(2);
     int group = mode >> 3 & 7;
@@ -118,7 +121,10 @@ class PosixAclsTest {
     assertThat(NativeFiles.getAttribute(two.etc.resolve("new"), PosixAcls.DEFAULT)).isEmpty();
   }
 
-  /** 1.0.0 published the mask, so its versions have 0640 for a key of 0600 with a named reader. */
+  /**
+   * Release 1.0.0 published the ACL mask as the group bits. Its versions therefore have mode 0640
+   * for a 0600 file whose ACL lets another user read it.
+   */
   @Test
   void aReplacedFileKeepsTheReceiversAcl() throws Exception {
     chmod(one.write("shop.key", "1").etc.resolve("shop.key"), 0640);
@@ -197,7 +203,10 @@ class PosixAclsTest {
     assertThat(NativeFiles.getAttribute(file, PosixAcls.ACCESS)).isEqualTo(acl(0600, 4));
   }
 
-  /** A copy of a 0644 file from a 0700 directory, and a staged file, are safe only behind it. */
+  /**
+   * Staged files and conflict copies lose the protection of their original parent directory, so
+   * only the mode of .ssyncd keeps them private.
+   */
   @Test
   void restrictsInternalDirectoryBeforeWritingToIt() throws Exception {
     chmod(one.write("keys/a", "1").etc.resolve("keys"), 0700);

@@ -15,13 +15,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The process ends before some change of the disk, at each of them in turn; another one goes on.
+ * Simulates a crash before each disk write of a version switch in turn, and verifies that a
+ * restarted daemon completes the switch.
  */
 class SwitchCrashTest {
   @TempDir Path dir;
   private String last = "";
 
-  /** No exception that anything catches: nothing is tidied up. */
+  /** Simulates a killed process. It extends Error so that no exception handler cleans up. */
   private static final class Killed extends Error {
     private static final long serialVersionUID = 1;
   }
@@ -53,7 +54,7 @@ class SwitchCrashTest {
     assertThat(step).isGreaterThan(20);
   }
 
-  /** Else half of it would be published as an edit. */
+  /** Otherwise the partly restored files would be published as a local edit. */
   @Test
   void completesRestoreOfLiveVersionAfterCrash() throws Exception {
     try (TestHost one = new TestHost(dir)) {
@@ -77,7 +78,10 @@ class SwitchCrashTest {
     }
   }
 
-  /** Whether there was such a step. */
+  /**
+   * Crashes a version switch before the given disk write and verifies recovery. Returns false if
+   * the switch finished before reaching that write.
+   */
   private boolean crashAtStepAndVerifyRecovery(int step) throws Exception {
     try (TestHost one = new TestHost(dir.resolve(step + "/one"));
         TestHost two = new TestHost(dir.resolve(step + "/two"))) {
@@ -109,7 +113,8 @@ class SwitchCrashTest {
       String where = "killed before: " + last;
       tree = two.open(DiskWriteObserver.NONE);
       Manifest found = tree.scan(ScanDepth.ALL_FILES);
-      if (tree.liveVersion() == 7) { // it had not begun
+      // The crash occurred before the version switch began, so apply the version again.
+      if (tree.liveVersion() == 7) {
         assertThat(two.read("a")).as(where).isEqualTo("edited");
         tree.stage(8, next);
         assertThat(tree.switchTo(8, next)).as(where).isTrue();

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** A host with one set, {@code etc}, in a directory of a test. */
+/** A simulated host with one file set, {@code etc}, stored in a temporary directory. */
 final class TestHost implements AutoCloseable {
   final Path etc;
   final DiskBlobStore blobs;
@@ -39,7 +39,10 @@ final class TestHost implements AutoCloseable {
     return tree;
   }
 
-  /** As after a restart, or with what the test has set. */
+  /**
+   * Reopens the file set as after a daemon restart, with the current settings and the given disk
+   * write observer.
+   */
   DiskFileSetTree open(DiskWriteObserver steps) {
     close();
     tree = new DiskFileSetTree(set(), blobs, steps, System::nanoTime);
@@ -62,7 +65,7 @@ final class TestHost implements AutoCloseable {
     return Files.readString(etc.resolve(path));
   }
 
-  /** Names in the set's directory, without ssyncd's own. */
+  /** Returns the sorted names in the file set's directory, except .ssyncd. */
   List<String> names() {
     return Arrays.stream(etc.toFile().list())
         .filter(name -> !name.equals(".ssyncd"))
@@ -81,14 +84,20 @@ final class TestHost implements AutoCloseable {
     }
   }
 
-  /** Goes the whole way of a version; says whether edits were put aside. */
+  /**
+   * Fetches, stages and applies a version. Returns whether any local edits were saved as conflict
+   * copies.
+   */
   boolean applyVersion(long version, Manifest next, TestHost from) throws Exception {
     fetch(next, from);
     tree().stage(version, next);
     return tree().switchTo(version, next);
   }
 
-  /** What was put aside under a version, by its path. */
+  /**
+   * Returns the content of the conflict copy that was saved for the path when the given version was
+   * applied.
+   */
   String readConflictCopy(long version, String path) throws IOException {
     return Files.readString(etc.resolve(".ssyncd/aside").resolve(version + "/" + path));
   }

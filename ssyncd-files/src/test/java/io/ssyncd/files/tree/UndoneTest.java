@@ -25,7 +25,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** No switch undoes a user's change without a report. Both hosts begin at version 7. */
+/**
+ * Tests that ssyncd reports every local change that applying a version undoes. Each test starts
+ * with version 7 applied on the second host.
+ */
 class UndoneTest {
   @TempDir Path dir;
   private TestHost one;
@@ -57,7 +60,10 @@ class UndoneTest {
     assumeTrue("root".equals(System.getProperty("user.name")), "this needs root");
   }
 
-  /** Returns the reports as "path cause", followed by the content or the undone state. */
+  /**
+   * Returns each undone local change as "path cause", followed by the conflict copy's content or a
+   * description of the change.
+   */
   private List<String> reports() throws IOException {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
@@ -245,7 +251,10 @@ class UndoneTest {
         .hasMessageContaining("sticky");
   }
 
-  /** The reload must succeed at once, or after the edits are displaced. */
+  /**
+   * The reload must succeed either at once or after the offending files have been moved to conflict
+   * copies.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"link", "large", "device", "owner", "deep"})
   void unpublishableFilesDoNotPreventReload(String kind) throws Exception {

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Files that cannot be published, on a real disk. The test advances the tree's clock. */
+/**
+ * Tests files that are withheld from publishing, for example because they are open or keep
+ * changing. Uses a real disk and a clock that the test advances.
+ */
 class WithholdingTest {
   private static final Duration SETTLE = Duration.ofMillis(50);
   private static final Duration LIMIT = Duration.ofSeconds(10);
@@ -63,7 +66,10 @@ class WithholdingTest {
     clock.addAndGet(time.toNanos());
   }
 
-  /** Events arrive in order, so earlier ones have arrived when that of a new file has. */
+  /**
+   * Waits for all pending inotify events. Events arrive in order, so it suffices to wait for the
+   * events of a new marker file.
+   */
   private void awaitEvents() throws IOException {
     String marker = "marker-" + markers++;
     Files.createFile(host.etc.resolve(marker));
@@ -88,7 +94,10 @@ class WithholdingTest {
     tree.scan(ScanDepth.CHANGED_FILES);
   }
 
-  /** Lets the limit pass, with {@code change} as the last of constant changes. */
+  /**
+   * Advances the clock by the maximum publishing delay, makes one more change, and returns the
+   * manifest collected by the next scan.
+   */
   private Manifest scanAtTheLimit(Change change) throws Exception {
     awaitEvents();
     advanceClock(LIMIT);
@@ -101,7 +110,10 @@ class WithholdingTest {
     return tree.collectScanned(base);
   }
 
-  /** A file's own time of change counts too, and it follows the real clock. */
+  /**
+   * Waits for the settle time in real time, because the scanner also checks file timestamps, which
+   * the test clock does not control.
+   */
   private static void awaitFileTimes() {
     long sinceMs = System.currentTimeMillis();
     await().until(() -> System.currentTimeMillis() > sinceMs + SETTLE.toMillis());

@@ -191,7 +191,7 @@ public final class PoundCfgReader {
 
   private void skipBlock() throws PoundCfgException {
     while (!nextLineInBlock("OrURLs").isDirective("End")) {
-      // URL patterns do not affect the session protocol.
+      // Discard the line, because URL patterns do not affect the session protocol.
     }
   }
 

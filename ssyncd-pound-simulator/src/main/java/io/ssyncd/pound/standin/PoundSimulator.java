@@ -14,12 +14,13 @@ import java.util.function.LongSupplier;
  * Simulates the session socket and session tables of Pound 2.8a.15 started with {@code -s}. There
  * is no HTTP; call {@link #request} to simulate a client. The simulator sends the same bytes as
  * Pound and crashes on the same inputs. After a crash all connections are closed, {@link
- * #crashReason} completes with the reason, and calls that use the session tables throw {@link
+ * #crashFuture} completes with the reason, and calls that use the session tables throw {@link
  * IllegalStateException}.
  *
  * <p>Thread-safe. As in Pound, calls that send a session event block while the connected client is
  * not reading; {@link #sessionCount} and {@link #stats} never block. Instances in one JVM share its
- * pid. To simulate a restart with a new pid, run {@link Main} as a process and restart that.
+ * pid. To simulate a restart with a new pid, run {@link Main} as a process and restart that
+ * process.
  *
  * <p>Like Pound, the simulator leaves its socket file behind after {@link #close} or a crash.
  */

@@ -35,8 +35,8 @@ final class ReceiveBuffer {
   private int end;
 
   /**
-   * A dummy buffer that is moved for each request to imitate Pound's CPU cost. Empty if that
-   * imitation is off.
+   * A dummy buffer whose contents are shifted after each request, as Pound shifts its receive
+   * buffer, to imitate Pound's CPU cost. Empty if that cost is not simulated.
    */
   private final byte[] simulatedPoundBuffer;
 
@@ -181,15 +181,18 @@ final class ReceiveBuffer {
     return ended || !fillsMallocBlock(field.length) ? text : withNextBlockSize(text, contentSize);
   }
 
-  /** glibc's malloc allocates blocks of 24 + 16n usable bytes. */
+  /**
+   * Returns whether a string of this size fills its heap block exactly, leaving no zero byte after
+   * it. glibc's malloc allocates blocks of 24 + 16n usable bytes.
+   */
   private static boolean fillsMallocBlock(int size) {
     return size >= 24 && size % 16 == 8;
   }
 
   /**
-   * Appends the bytes that Pound reads past an unterminated key. They are the size field of the
-   * next heap block, which holds the session content, including its flag bits (in use, non-main
-   * arena), up to the first zero byte.
+   * Returns the key plus the garbage that Pound reads when the key has no terminating NUL. The
+   * garbage is the malloc size field of the next heap block (which holds the backend address), with
+   * its flag bits (in use, non-main arena), up to the first zero byte.
    */
   private static byte[] withNextBlockSize(byte[] key, int contentSize) {
     int block = Math.max(32, (contentSize + 8 + 15) & ~15) | 5;

@@ -92,7 +92,10 @@ final class SimulatorRequestHandler {
     return Math.max(0, id);
   }
 
-  /** Returns the number of SYNC_REQUEST frames handled. */
+  /**
+   * Returns the number of SYNC_REQUEST frames handled, each of which requests a dump of all
+   * sessions.
+   */
   long dumpCount() {
     return dumps.sum();
   }

@@ -53,7 +53,10 @@ final class SimulatorSessionTables {
     return service >= 0 && service < services.size() ? services.get(service) : null;
   }
 
-  /** Returns the services of all listeners in dump order, without the global services. */
+  /**
+   * Returns the services of all listeners in the order in which Pound dumps them. Global services,
+   * which are outside any listener, are excluded.
+   */
   List<ServiceTable> listenerServices() {
     List<ServiceTable> all = new ArrayList<>();
     listeners.forEach(all::addAll);

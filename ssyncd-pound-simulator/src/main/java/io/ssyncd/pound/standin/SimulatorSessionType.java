@@ -5,7 +5,10 @@ package io.ssyncd.pound.standin;
  * block).
  */
 public enum SimulatorSessionType {
-  /** The service has no {@code Session} block, so it keeps no sessions and expiry skips it. */
+  /**
+   * The service has no {@code Session} block in pound.cfg, so it keeps no sticky sessions and none
+   * need to expire.
+   */
   NONE,
   IP,
   COOKIE,

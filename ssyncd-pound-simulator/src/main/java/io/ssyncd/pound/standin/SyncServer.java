@@ -33,8 +33,8 @@ final class SyncServer implements Closeable {
   private static final int READ_BYTES = 1 << 20;
 
   /**
-   * Free buffer space required before each read. No single read can fill it, so a frame sent in one
-   * write is never split.
+   * The free buffer space that is required before each read. The space exceeds what one read can
+   * return, so a frame that was sent in one write is never split.
    */
   private static final int MIN_FREE_READ_BYTES = READ_BYTES / 2;
 

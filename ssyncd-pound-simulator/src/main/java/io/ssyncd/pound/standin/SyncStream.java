@@ -51,7 +51,10 @@ final class SyncStream implements SimulatorEventSender {
     listening = false;
   }
 
-  /** Stops events to all clients, as Pound does when any one connection closes. */
+  /**
+   * Stops sending session events, because Pound stops them for all clients when any one connection
+   * closes.
+   */
   void onConnectionClosed() {
     connections.set(0);
   }
@@ -74,8 +77,8 @@ final class SyncStream implements SimulatorEventSender {
   }
 
   /**
-   * Returns the number of connections accepted since the last close, which may differ from the
-   * number that are open.
+   * Returns the number of connections accepted since any connection last closed. This number may
+   * differ from the number of open connections.
    */
   int connectionCount() {
     return connections.get();

@@ -57,7 +57,7 @@ class PoundSimulatorTest {
   private static String read(SocketChannel channel, int count) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(count);
     while (bytes.hasRemaining() && channel.read(bytes) >= 0) {
-      // Blocks until all is there.
+      // Blocks until the buffer is full or the stream ends.
     }
     return HexFormat.of().formatHex(bytes.array());
   }

@@ -13,7 +13,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ReceiveBufferTest {
-  /** WRITE f1 0/3/1 "k1\0" "10.0.0.1\0" 1795230000, 43 bytes. */
+  /**
+   * A 43-byte WRITE frame: farm f1, listener 0, service 3, backend 1, key "k1\0", content
+   * "10.0.0.1\0", last access 1795230000.
+   */
   private static final byte[] WRITE =
       HexFormat.of()
           .parseHex(
@@ -142,7 +145,8 @@ class ReceiveBufferTest {
     }
     int taken = 0;
     for (int at = 0; at < many.length; at += 32_000) {
-      // A cut within the first four bytes of a frame would be death: 32,000 leaves 8 of 43.
+      // A split within the first four bytes of a frame would crash Pound, so each piece is rounded
+      // down to complete 43-byte frames.
       taken +=
           take(Arrays.copyOfRange(many, at, Math.min(many.length, at + 32_000 / 43 * 43))).size();
       at -= 32_000 % 43;

@@ -43,7 +43,7 @@ class SessionHashTest {
       hash.remove(bytes("key-" + i));
     }
 
-    // As Pound 2.8a.15 with OpenSSL 3.0 dumped them.
+    // The expected order was recorded from Pound 2.8a.15 with OpenSSL 3.0.
     assertThat(order(hash))
         .containsExactly(
             "key-57", "key-58", "key-56", "key-46", "key-51", "key-48", "key-50", "key-47",

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads Atomix's log in slices on the Raft thread, because reading a memory-mapped segment while it
- * is unmapped crashes the process. After each slice the reader peeks at the next entry, which moves
- * it into that entry's segment. Compaction can then relocate the reader safely, see {@link
- * ReaderSafeCompaction}.
+ * is unmapped crashes the process. After each slice, the cursor peeks at the next entry so that
+ * Atomix's reader is positioned in the segment that holds that entry. Compaction can then relocate
+ * the reader safely, see {@link ReaderSafeCompaction}.
  */
 final class AtomixLogCursor implements LogCursor {
   /** Limits a slice to what the Raft thread can read in one or two milliseconds. */

@@ -92,7 +92,7 @@ final class EmbeddedRaftServer {
   private volatile long takeoverRequestedNanos =
       System.nanoTime() - TAKEOVER_REQUEST_WINDOW.toNanos();
 
-  /** Accessed only on the Raft thread. */
+  /** Whether the log files have been closed. Accessed only on the Raft thread. */
   private boolean closed;
 
   private @Nullable Scheduled tickSchedule;
@@ -153,7 +153,7 @@ final class EmbeddedRaftServer {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             dependencies.ledgers().votes(),
             dependencies.guards());
-    // Atomix creates its files with permissions that let other users read them.
+    // Restrict the log directory to its owner, because Atomix creates world-readable files.
     OwnFiles.close(config.directory());
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());
@@ -321,7 +321,7 @@ final class EmbeddedRaftServer {
   }
 
   /**
-   * Returns the log index up to which the replicated state is complete, see {@link
+   * Returns the log index up to which the local state machine is up to date, see {@link
    * RaftStateReader#appliedIndex}.
    */
   long appliedIndex(long tableIndex) {
@@ -406,8 +406,8 @@ final class EmbeddedRaftServer {
   }
 
   /**
-   * Must run on the Raft thread, because closing unmaps the log segments and a concurrent read
-   * would crash the process.
+   * Closes the Raft server's files. Must run on the Raft thread, because closing unmaps the log
+   * segments and a concurrent read would crash the process.
    */
   private void closeFiles(ShutdownSequence shutdown) {
     closed = true;

@@ -20,10 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles join requests in pair mode. The first host that asks to join a single-member cluster is
- * added automatically. That is recorded on disk, so only an operator can add later hosts, even if
- * the first one is removed. A host whose address already belongs to a member receives the data that
- * it needs to rejoin.
+ * Handles join requests in pair mode, in which two hosts form a cluster without a configured member
+ * list. The first host that asks to join a single-member cluster is added automatically. That is
+ * recorded on disk, so only an operator can add later hosts, even if the first one is removed. A
+ * host whose address already belongs to a member receives the data that it needs to rejoin.
  *
  * <p>If this member listens on a wildcard address, its entry in the member list changes to the
  * local address at which the request arrived. Thread-safe.

@@ -123,8 +123,9 @@ final class LeadershipTransfer {
   }
 
   /**
-   * Returns true if the caller should try no further successor, because the transfer succeeded or
-   * the thread was interrupted.
+   * Attempts a leadership transfer to one member, and waits for the result. Returns true if the
+   * transfer succeeded or the thread was interrupted, and false if the caller should try the next
+   * member.
    */
   private boolean tryTransfer(String successor, Duration timeout) {
     try {

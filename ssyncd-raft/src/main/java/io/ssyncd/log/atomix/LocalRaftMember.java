@@ -296,8 +296,9 @@ final class LocalRaftMember {
   }
 
   /**
-   * Returns whether the given leader was in contact so recently that no pre-vote against it could
-   * have succeeded.
+   * Returns whether this member had recent contact with the given leader or, if it is that leader
+   * itself, with a quorum. Within that time, followers reject pre-votes, so no election can be
+   * caused by a timeout.
    */
   private boolean isInContact(String leader) {
     Duration window = LeaderStickiness.contactWindow(config.electionTimeout(), config.heartbeat());

@@ -41,8 +41,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerContext extends RaftContext {
   /**
-   * Always reports high load, which suppresses Atomix's own snapshots. Its constructor requires a
-   * thread context, which is closed right afterwards.
+   * A load monitor that always reports high load, which stops Atomix from taking its own snapshots.
+   * The monitor's constructor requires a thread context, which is closed right after construction.
    */
   private final LoadMonitor highLoadMonitor;
 
@@ -110,9 +110,9 @@ public final class ServerContext extends RaftContext {
 
   @Override
   public RaftLogWriter getLogWriter() {
-    return writer == null
-        ? super.getLogWriter()
-        : writer; // The writer field is still null while Atomix's superclass constructor runs.
+    // Atomix's own writer is returned while the superclass constructor runs, because the guarded
+    // writer does not exist yet.
+    return writer == null ? super.getLogWriter() : writer;
   }
 
   @Override

@@ -17,7 +17,10 @@ import java.util.Objects;
  * behind after a failure. Callers must not write the same file concurrently.
  */
 public final class AtomicFile {
-  /** What is synced to disk, which decides what a power failure can leave. */
+  /**
+   * Selects which fsync calls a file replacement makes, and therefore what the file can contain
+   * after a power failure.
+   */
   public enum Sync {
     /** Nothing is synced. After a power failure the file may be old, empty or incomplete. */
     NONE,

@@ -13,10 +13,16 @@ import org.jspecify.annotations.Nullable;
 public final class ChildProcess implements AutoCloseable {
   private final Process process;
 
-  /** Null unless {@link ProcessLauncher#trackDescendants} was requested. */
+  /**
+   * Finds the program's descendant processes. Null unless {@link ProcessLauncher#trackDescendants}
+   * was called.
+   */
   private final @Nullable ProcessTracker tracker;
 
-  /** Completes normally on release, and exceptionally when the timeout expires first. */
+  /**
+   * Implements the kill timeout. Completes normally when {@link #release} is called, and
+   * exceptionally if the timeout expires first.
+   */
   private final CompletableFuture<Boolean> watchdog = new CompletableFuture<>();
 
   private volatile boolean released;
@@ -52,7 +58,10 @@ public final class ChildProcess implements AutoCloseable {
                 });
   }
 
-  /** Whether the timeout of {@link #killAfter} has expired. It turns true before the kill. */
+  /**
+   * Returns whether the timeout of {@link #killAfter} has expired. The result becomes true before
+   * the program is killed.
+   */
   public boolean timedOut() {
     return watchdog.isCompletedExceptionally();
   }
@@ -79,7 +88,10 @@ public final class ChildProcess implements AutoCloseable {
     return tracker == null || tracker.killOrphans();
   }
 
-  /** Cancels the timeout, and keeps {@link #close} from killing anything. */
+  /**
+   * Cancels the kill timeout, and prevents {@link #close} from killing the program or its
+   * descendants.
+   */
   public void release() {
     released = true;
     watchdog.complete(true);

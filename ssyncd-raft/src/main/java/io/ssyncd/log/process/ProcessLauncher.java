@@ -36,13 +36,16 @@ public final class ProcessLauncher {
     return this;
   }
 
-  /** Passes the program's environment to {@code editor} at once, for other modifications. */
+  /**
+   * Calls {@code editor} immediately with the program's environment variables, which the editor may
+   * modify.
+   */
   public ProcessLauncher editEnvironment(Consumer<Map<String, String>> editor) {
     editor.accept(builder.environment());
     return this;
   }
 
-  /** Turns translations off, for callers that parse the program's messages. */
+  /** Runs the program in the C locale, so that callers can parse its untranslated messages. */
   public ProcessLauncher inCLocale() {
     return variable("LC_ALL", "C");
   }
@@ -86,7 +89,10 @@ public final class ProcessLauncher {
     return this;
   }
 
-  /** Starts the program. It runs until it exits, or until the result is killed or closed. */
+  /**
+   * Starts the program. The program runs until it exits, or until the returned {@link ChildProcess}
+   * is killed or closed.
+   */
   public ChildProcess start() throws IOException {
     if (!trackDescendants) {
       return new ChildProcess(builder.start(), null);

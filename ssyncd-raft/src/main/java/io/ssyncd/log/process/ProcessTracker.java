@@ -18,7 +18,10 @@ import java.util.concurrent.locks.LockSupport;
 public final class ProcessTracker {
   private static final String MARKER_VARIABLE = "SSYNCD_RUN";
 
-  /** How long to keep scanning for processes that the killed ones started. */
+  /**
+   * How long to keep scanning for further child processes that were forked while their parents were
+   * being killed.
+   */
   private static final long SCAN_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private static final long SCAN_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
@@ -27,9 +30,9 @@ public final class ProcessTracker {
   private final String marker = MARKER_VARIABLE + "=" + runId;
 
   /**
-   * Adds the marker to the environment of a program that is about to start. Also removes the
-   * variables of sd_notify(3), because systemd accepts notifications from the daemon only and logs
-   * a warning for all others.
+   * Adds the variable that identifies this run's processes to the environment of a program that is
+   * about to start. Also removes the variables of sd_notify(3), because systemd accepts
+   * notifications from the daemon only and logs a warning for all others.
    */
   public void mark(Map<String, String> environment) {
     environment.keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
@@ -66,7 +69,10 @@ public final class ProcessTracker {
     return true;
   }
 
-  /** Returns whether it found a marked process, or one whose environment is not readable yet. */
+  /**
+   * Kills every process whose environment has this run's marker variable. Returns true if another
+   * scan is needed, because a process was killed or a process's environment is not readable yet.
+   */
   private boolean scanAndKill() {
     boolean found = false;
     for (ProcessHandle each : (Iterable<ProcessHandle>) ProcessHandle.allProcesses()::iterator) {
@@ -83,22 +89,30 @@ public final class ProcessTracker {
   }
 
   /**
-   * Whether the process is in execve(2), or was a moment ago. Such a process has an executable, but
-   * no memory for its environment yet. Kernel threads and zombies have no executable.
+   * Returns whether a process whose environment appeared empty is in execve(2), or has just left
+   * that call. Such a process has an executable, but no memory for its environment yet. Kernel
+   * threads and zombies have no executable.
    */
   private static boolean isInExecve(Path process) {
     return Files.exists(process.resolve("exe"))
         && (environmentEnd(process) == 0 || !readOrEmpty(process.resolve("environ")).isEmpty());
   }
 
-  /** Reads field 51 of proc(5). Counting starts after field 2, because a name may have spaces. */
+  /**
+   * Returns the end address of a process's environment, which is field 51 of /proc/PID/stat, or -1
+   * if it is unreadable. Parsing starts after field 2, because that field holds the program name,
+   * which may contain spaces.
+   */
   private static long environmentEnd(Path process) {
     String stat = readOrEmpty(process.resolve("stat"));
     String[] fromThird = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
     return fromThird.length > 48 ? Long.parseUnsignedLong(fromThird[48]) : -1;
   }
 
-  /** Returns an empty string if the process has exited or belongs to another user. */
+  /**
+   * Reads a file under /proc/PID. Returns an empty string if the process has exited or belongs to
+   * another user.
+   */
   private static String readOrEmpty(Path file) {
     try {
       return Files.readString(file, StandardCharsets.ISO_8859_1);

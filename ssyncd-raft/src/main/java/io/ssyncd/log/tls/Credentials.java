@@ -29,7 +29,7 @@ import javax.net.ssl.X509ExtendedTrustManager;
  */
 public record Credentials(
     List<X509Certificate> chain, PrivateKey key, X509ExtendedTrustManager trust) {
-  /** How long before a certificate's expiry the warning starts. */
+  /** How long before a certificate expires ssyncd starts to warn about the expiry. */
   public static final Duration SOON = Duration.ofDays(14);
 
   /**

@@ -32,12 +32,17 @@ public final class OperatorCommands {
     this.clears = clears;
   }
 
-  /** See {@link SyncNode#execute}. */
+  /**
+   * Validates an operator's command and commits it to the Raft log; see {@link SyncNode#execute}.
+   */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     return farms.check(operation).thenCompose(checked -> commands.execute(operation));
   }
 
-  /** See {@link SyncNode#clear}. */
+  /**
+   * Deletes records from the replicated state, and returns the number removed from each local
+   * kernel table; see {@link SyncNode#clear}.
+   */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
     if (!config.witness() && !clears.isReady()) {
       return CompletableFuture.failedFuture(

@@ -45,11 +45,15 @@ public final class PurgeCoordinator {
   private static final long POLL_INTERVAL_MS = 100;
 
   /**
-   * The size of one padding entry. A few hundred of them fill a log segment and force a new one.
+   * The size of one padding entry. A purge appends a few hundred such entries to start a new log
+   * segment, so that the segment with the purged records can be deleted.
    */
   private static final int PADDING_BYTES = 96 * 1024;
 
-  /** Extra padding entries, because a log segment can exceed its nominal size by this many. */
+  /**
+   * The number of padding entries that a purge appends beyond a log segment's nominal size, because
+   * a segment can grow slightly larger than that size.
+   */
   private static final int SLACK_STEPS = 3;
 
   private final String self;

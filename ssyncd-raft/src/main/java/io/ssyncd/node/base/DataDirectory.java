@@ -249,7 +249,8 @@ public final class DataDirectory implements AutoCloseable {
     Path file = directory.resolve("current");
     try {
       String text = Files.size(file) > MAX_INDEX_BYTES ? "" : Files.readString(file).strip();
-      return text.isEmpty() ? 0 : Long.parseLong(text); // Older releases left this file empty.
+      // An empty file is valid, because older releases stored no log index in it.
+      return text.isEmpty() ? 0 : Long.parseLong(text);
     } catch (NoSuchFileException e) {
       return 0;
     } catch (IOException | NumberFormatException e) {

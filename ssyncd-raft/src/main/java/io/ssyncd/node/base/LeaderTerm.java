@@ -4,8 +4,9 @@ import io.ssyncd.node.WriteOrder;
 import java.util.UUID;
 
 /**
- * One period of this member's leadership, from its election until it steps down or a later OPEN
- * entry starts a new epoch. Fences the leader's writes to Pound and the kernel.
+ * One period of this member's leadership. The period starts with the election and a first log entry
+ * (OPEN), and ends when the member steps down or another OPEN entry is applied. This object also
+ * fences the leader's writes to Pound and the kernel.
  *
  * <p>The fence depends on a lease, which the node thread renews while a quorum responds. A process
  * that was paused finds the lease expired and stops writing until a quorum confirms its leadership.
@@ -43,8 +44,8 @@ public final class LeaderTerm implements WriteOrder.Fence {
   }
 
   /**
-   * Returns the epoch, which is the log index of this leader's OPEN entry, or 0 until that entry is
-   * applied.
+   * Returns this leader's epoch, which is the log index of its first entry (OPEN), or 0 until that
+   * entry is applied.
    */
   public long epoch() {
     return epoch;

@@ -87,8 +87,8 @@ public final class TaskQueue {
     }
     List<Runnable> waiting = new ArrayList<>();
     thread.getQueue().drainTo(waiting);
-    // The drained tasks were cancelled and failed without doing their work, so only the final
-    // action remains.
+    // The queued tasks were just cancelled without running, so the closing action is the thread's
+    // last task.
     waiting.forEach(Runnable::run);
     thread.execute(finalAction);
     thread.shutdown();

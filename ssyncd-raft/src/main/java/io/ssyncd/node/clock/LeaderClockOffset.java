@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class LeaderClockOffset {
   /**
-   * Smaller offsets are ignored: they are within the precision of kernel jiffies and do not justify
-   * rewriting all entries.
+   * The smallest clock offset for which timestamps are corrected. Smaller offsets are within the
+   * precision of kernel jiffies and do not justify rewriting all kernel table entries.
    */
   static final Duration MIN_CORRECTION = Duration.ofMillis(5);
 

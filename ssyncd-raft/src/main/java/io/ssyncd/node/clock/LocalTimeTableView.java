@@ -58,11 +58,15 @@ public final class LocalTimeTableView implements TableView {
         : OptionalLong.of(at.getAsLong() + aheadOfClusterTimeMs(scope.kind()));
   }
 
-  /** Returns how far this host's timestamps for a record kind are ahead of cluster time. */
+  /**
+   * Returns how far this host's timestamps for a record kind are ahead of cluster time, which is
+   * the median of all members' clocks.
+   */
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
-    // Cluster time ignores small offsets, for which the leader's clock is the better estimate.
+    // HostClock rounds small clock errors to zero. In that case, the measured offset to the
+    // leader's clock is the more precise correction.
     return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
   }
 

@@ -10,12 +10,15 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * Passes the other members' clocks to the {@link HostClock}, which derives cluster time from them.
- * The last estimate for an unreachable member is kept, so that the death of a member does not
- * change cluster time. Used by the node's thread only.
+ * Passes the other members' clock offsets to the {@link HostClock}, which derives cluster time (the
+ * median of all members' clocks) from them. The last estimate for an unreachable member is kept, so
+ * that a member's failure does not change cluster time. Confined to the node thread.
  */
 final class PeerClocks {
-  /** Pound keeps whole seconds, so a less exact estimate could shift its sessions needlessly. */
+  /**
+   * Clock offset estimates with a larger error are ignored. Pound's session timestamps have a
+   * resolution of one second, so such an estimate could change them needlessly.
+   */
   private static final Duration MAX_ERROR = Duration.ofMillis(500);
 
   private final HostClock clock;

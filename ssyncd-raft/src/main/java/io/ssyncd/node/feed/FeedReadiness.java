@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 public final class FeedReadiness {
 
   /**
-   * A proxy that runs this long on a standby is assumed to run permanently, rather than being
-   * started on promotion.
+   * A proxy that has run this long on a standby is assumed to run permanently, rather than being
+   * started only when the host becomes leader.
    */
   private static final Duration MIN_STANDBY_UPTIME = Duration.ofSeconds(10);
 
@@ -43,8 +43,8 @@ public final class FeedReadiness {
   private boolean failed;
 
   /**
-   * The number of failed writes when the host last had a known problem. Those failures are
-   * attributed to that problem.
+   * The count of failed writes at the last time when the endpoint reported a problem with this
+   * host. Failures up to this count are attributed to that problem.
    */
   private long explainedFailures;
 
@@ -78,9 +78,10 @@ public final class FeedReadiness {
   }
 
   /**
-   * Returns the feed's readiness now. Call it several times a second.
+   * Returns the current failover readiness of this farm or record kind. Call several times a
+   * second.
    *
-   * @param records the number of replicated records that belong in the feed's sink
+   * @param records the number of replicated records that belong in the local proxy or kernel tables
    */
   public Readiness evaluate(Setup setup, TableView table, long records, long nowNanos) {
     boolean proxy = local.feed().kind().isProxy();
@@ -155,9 +156,10 @@ public final class FeedReadiness {
   }
 
   /**
-   * Recognises the two setups in which a proxy is meant to be absent; returns null otherwise. No
-   * setting says that a standby starts its proxy only on promotion, so that is inferred from the
-   * proxy never having run while this member followed.
+   * Returns the readiness of a proxy that is intentionally not running, or null if the proxy should
+   * be running. The absence is intentional if the farm is not configured on this host, or if the
+   * proxy is started only on promotion. No setting declares the second case, so it is inferred from
+   * the proxy never having run while this member was a follower.
    */
   private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(Setup setup) {
     if (!setup.configured() && !everConnected) {
@@ -199,7 +201,8 @@ public final class FeedReadiness {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
-      // If the cause is gone, a planned handover should wait for the retry and not be refused.
+      // If the cause of the failed write has been fixed, report "catching up", so that a planned
+      // handover waits for the retry instead of being refused.
       return health.status().failures() <= explainedFailures
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)
           : Readiness.notReady(reason);

@@ -13,8 +13,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports which replicated records belong in a feed's sink and which of them it lacks. {@link
- * FeedWriter} does the writing.
+ * Reports which replicated records belong in one local Pound proxy or group of kernel tables (the
+ * sink), and which of them are missing there. {@link FeedWriter} does the writing.
  *
  * <p>Thread-safe; no method blocks.
  */
@@ -52,12 +52,18 @@ public final class FeedSink {
         && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));
   }
 
-  /** Returns whether the scope belongs to the feed, or the endpoint converts its records. */
+  /**
+   * Returns whether this sink writes the records of the given farm, table or map, either directly
+   * or by converting them from another record kind.
+   */
   public boolean accepts(Scope scope) {
     return feed.covers(scope) || endpoint.test(end -> end.takesIn(scope));
   }
 
-  /** Returns how many of the counted records belong in this sink. */
+  /**
+   * Returns how many replicated records belong in this sink, given the record count of each farm,
+   * table and map.
+   */
   public long countAccepted(Map<Scope, Integer> counts) {
     return counts.entrySet().stream()
         .filter(each -> accepts(each.getKey()))
@@ -66,8 +72,9 @@ public final class FeedSink {
   }
 
   /**
-   * Returns the scopes whose records another program has removed, as a firewall reload does with
-   * kernel tables. If there are any, the backlog treats the sink's contents as lost.
+   * Returns the farms, tables or maps whose local records another program has removed, as a
+   * firewall reload does with kernel tables. If there are any, all records count as unwritten
+   * again.
    */
   Set<Scope> pollEmptiedScopes() {
     Set<Scope> emptied = endpoint.query(end -> end.sink().emptied(), Set.of());
@@ -77,7 +84,10 @@ public final class FeedSink {
     return emptied;
   }
 
-  /** See {@link io.ssyncd.node.SessionSink#isUnwritten}. */
+  /**
+   * Returns whether the proxy was restarted and has not received any records yet; see {@link
+   * io.ssyncd.node.SessionSink#isUnwritten}.
+   */
   boolean isUnwritten() {
     return endpoint.test(end -> end.sink().isUnwritten());
   }

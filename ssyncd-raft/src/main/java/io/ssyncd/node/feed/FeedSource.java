@@ -10,15 +10,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts and stops the ingest of a feed's local changes, and reports the state of its source.
+ * Starts and stops the replication of changes from one local Pound proxy or group of kernel tables
+ * (the source), and reports the source's state.
  *
- * <p>Only the node's thread starts and stops the source. The queries are safe on any thread and
- * never block.
+ * <p>Only the node thread starts and stops the source. The queries are safe on any thread and never
+ * block.
  */
 public final class FeedSource {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
-  /** The time after opening during which the first connection may still be in progress. */
+  /**
+   * How long after the endpoint is opened a missing connection is assumed to be still in progress,
+   * rather than failed.
+   */
   private static final Duration CONNECT_GRACE = Duration.ofSeconds(20);
 
   private static final SessionSource.SourceStatus DISCONNECTED =
@@ -39,7 +43,10 @@ public final class FeedSource {
     this.health = health;
   }
 
-  /** Starts ingesting into {@code intake}. On failure it logs the error and returns false. */
+  /**
+   * Starts passing local record changes to the given ingest queue. On failure, logs the error and
+   * returns false.
+   */
   boolean start(Intake intake) {
     try {
       standby.onIngestStarted();
@@ -72,7 +79,10 @@ public final class FeedSource {
     return ingesting;
   }
 
-  /** See {@link SessionSource#supportsStandby}. */
+  /**
+   * Returns whether the source can report local changes while this member is a follower; see {@link
+   * SessionSource#supportsStandby}.
+   */
   public boolean supportsStandby() {
     return endpoint.test(end -> end.source().supportsStandby());
   }
@@ -98,7 +108,10 @@ public final class FeedSource {
             || System.nanoTime() - openedNanos >= CONNECT_GRACE.toNanos());
   }
 
-  /** See {@link SessionSource#isDeaf}. */
+  /**
+   * Returns whether the proxy accepts writes but sends no session events; see {@link
+   * SessionSource#isDeaf}.
+   */
   boolean sendsNoEvents() {
     return endpoint.test(end -> end.source().isDeaf());
   }

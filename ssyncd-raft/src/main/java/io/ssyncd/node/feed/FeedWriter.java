@@ -20,21 +20,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs all blocking operations on a feed's sink, one at a time and in the order of submission, and
- * records the outcome of each write in {@link SinkHealth} and {@link SinkBacklog}.
+ * Runs all blocking operations on one local Pound proxy or group of kernel tables, one at a time
+ * and in the order of submission. Records the outcome of each write in {@link SinkHealth} and
+ * {@link SinkBacklog}.
  *
- * <p>Any thread may submit work. It runs on the feed's own thread, {@code ssyncd-write-KIND-NAME}.
+ * <p>Any thread may submit work. The work runs on a dedicated thread, {@code
+ * ssyncd-write-KIND-NAME}.
  */
 public final class FeedWriter {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
   /** Why a sink is written. This determines how an unfinished write is reported. */
   public enum Purpose {
-    /** The write is retried until it succeeds or the term ends. */
+    /** A new leader's write, which is retried until it succeeds or the term ends. */
     PROMOTION,
-    /** The write is retried. It has not failed if an election or client traffic stopped it. */
+    /**
+     * A follower's periodic write, which is retried. Being cancelled by an election or by client
+     * traffic does not count as a failure.
+     */
     STANDBY_SYNC,
-    /** The operator receives the result, and the write is not retried. */
+    /**
+     * A write that an operator requested. The operator receives the result, and the write is not
+     * retried.
+     */
     OPERATOR
   }
 
@@ -77,8 +85,9 @@ public final class FeedWriter {
   }
 
   /**
-   * Queues a write. The sink's health is updated before any caller sees the result. Nothing is
-   * written once the order's fence no longer holds.
+   * Queues a write to Pound or the kernel. {@link SinkHealth} is updated before any caller sees the
+   * result. Nothing is written once the write's fence reports that writing is no longer permitted,
+   * for example after a loss of leadership.
    */
   public CancellableTask<List<ScopeReport>> write(WriteOrder order, Purpose purpose) {
     CancellableTask<List<ScopeReport>> write = CancellableTask.of(() -> writeNow(order));
@@ -112,7 +121,8 @@ public final class FeedWriter {
     if (!order.fence().holds()) {
       throw new FencedException(feed + ": no records were written because " + order.fence().why());
     }
-    // A dry run and an operator's write of selected scopes do not clear the backlog.
+    // A dry run, or an operator's write of only some farms or tables, does not reset the count of
+    // unwritten records.
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
@@ -130,7 +140,10 @@ public final class FeedWriter {
     }
   }
 
-  /** The error of a cancelled write states its progress. A later write restores the remainder. */
+  /**
+   * Logs a write that failed or was cancelled, and records it in {@link SinkHealth}. The error of a
+   * cancelled write states its progress, and a later write restores the remaining records.
+   */
   private void recordUnfinishedWrite(
       CancellableTask<?> write, WriteOrder order, Purpose purpose, Throwable error) {
     String text = FailureCause.messageOf(error);
@@ -153,7 +166,10 @@ public final class FeedWriter {
     }
   }
 
-  /** An unreachable process, a timeout and a full queue are the expected failures. */
+  /**
+   * Returns whether a write error indicates a bug. I/O errors, timeouts and a full queue are
+   * expected failures.
+   */
   private static boolean isInternalError(Throwable error) {
     return !(error instanceof IOException
         || error instanceof TimeoutException
@@ -175,7 +191,7 @@ public final class FeedWriter {
 
   /**
    * Stops all writes, closes the endpoint and then calls {@code onClosed}. The endpoint is closed
-   * on the feed's thread, because closing waits for the process behind it.
+   * on the writer thread, because closing can block on the proxy.
    */
   void close(Runnable onClosed) {
     tasks.close(

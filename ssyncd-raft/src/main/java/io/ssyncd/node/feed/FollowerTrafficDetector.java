@@ -75,7 +75,8 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample sample(LocalFeed local) {
-    // A proxy with standby mode is written while it has traffic, so only client events count.
+    // If the source supports standby mode, standby sync writes to the proxy even during client
+    // traffic. Count only client events, so that those writes are not mistaken for traffic.
     boolean standby = local.standby().isSupported();
     long events =
         standby ? local.sourceStatus().clientChangeCount() : local.sourceStatus().eventCount();

@@ -18,17 +18,23 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe. Each call runs on the caller's thread and must not block.
  */
 final class GuardedEndpoint {
-  /** All parts of a feed log under one name, which operators see and can configure. */
+  /**
+   * Uses {@link LocalFeed}'s logger, so that operators can configure the messages of all related
+   * classes under one name.
+   */
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
   private final Feed feed;
   private final @Nullable Endpoint endpoint;
 
-  /** Each feed has its own limit, so that errors in one feed cannot hide those in another. */
+  /**
+   * Limits the rate of error logging for this endpoint alone, so that one endpoint's errors cannot
+   * suppress another's.
+   */
   private final RepeatedFailure internalErrors = new RepeatedFailure();
 
   /**
-   * @param endpoint null if it could not be opened
+   * @param endpoint the plug-in's endpoint, or null if it could not be opened
    */
   GuardedEndpoint(Feed feed, @Nullable Endpoint endpoint) {
     this.feed = feed;

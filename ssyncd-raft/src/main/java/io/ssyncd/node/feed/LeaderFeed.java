@@ -259,7 +259,8 @@ public final class LeaderFeed {
 
   /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
   private void onProxyRestarted() {
-    // Also rewrite while ingest is paused, or ingest would later resume from an empty proxy.
+    // Restore the sessions even if ingest is paused, because ingest would otherwise resume later
+    // from an empty proxy.
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }

@@ -149,8 +149,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Commits the records that a member collected in standby mode, as far as they are newer than the
-   * cluster's, and then writes them into this host's sinks.
+   * Commits the records that a member forwarded, if they are newer than the replicated records, and
+   * then writes them to this host's Pound or kernel.
    *
    * @return false if the sender must retry
    */

@@ -21,13 +21,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One feed on this host, from its opening to its closing, whichever member leads. It combines the
- * status and the warnings of its parts:
+ * The replication of one farm, or group of kernel tables or maps, on this host, regardless of which
+ * member is the leader. This class combines the status and the warnings of its components:
  *
  * <ul>
- *   <li>{@link FeedSource} starts and stops the ingest of local changes on the node's thread.
- *   <li>{@link FeedWriter} is the only path for writes to the sink, and has its own thread.
- *   <li>{@link FeedSink} reports which records the sink lacks.
+ *   <li>{@link FeedSource} starts and stops the ingest of local changes on the node thread.
+ *   <li>{@link FeedWriter} performs all writes to Pound or the kernel, on its own thread.
+ *   <li>{@link FeedSink} reports which records are missing from Pound or the kernel.
  * </ul>
  *
  * <p>Thread-safe unless a method states otherwise. No method blocks.

@@ -192,7 +192,7 @@ public final class LocalFeedRegistry implements HostRecords {
     return local == null ? fallback : local.queryEndpoint(question, fallback);
   }
 
-  /** Returns whether a client has changed a session in one of this host's proxies lately. */
+  /** Returns whether a client has recently changed a session in one of this host's proxies. */
   public boolean hasClients() {
     return publishedFeeds.stream()
         .anyMatch(local -> local.readiness().hasClients(System.nanoTime()));
@@ -315,8 +315,9 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Closes a feed on its writer thread, because closing can block. The feed is not reopened until
-   * then, because two connections to one Pound interfere with each other.
+   * Closes the endpoint of a farm or record kind on its writer thread, because closing can block.
+   * The endpoint is not reopened until it is closed, because two connections to one Pound interfere
+   * with each other.
    */
   private void close(LocalFeed local) {
     live.remove(local.feed());

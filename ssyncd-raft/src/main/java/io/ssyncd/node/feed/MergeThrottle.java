@@ -3,10 +3,10 @@ package io.ssyncd.node.feed;
 import java.time.Duration;
 
 /**
- * Limits how often sessions forwarded by standbys are written to the leader's busy proxy while the
- * VIP's location is unknown. Health checks against a standby then look like clients, so the
- * forwarding never ends. Each write to Pound needs a session dump, and repeated dumps under load
- * have crashed Pound. Not thread-safe.
+ * Limits how often the leader writes sessions forwarded by standbys to its busy Pound while the
+ * VIP's location is unknown. In that situation, standbys cannot tell health checks from clients,
+ * and forward sessions continuously. Each write makes Pound dump all its sessions, and repeated
+ * dumps under load have crashed Pound. Not thread-safe.
  */
 final class MergeThrottle {
   /**

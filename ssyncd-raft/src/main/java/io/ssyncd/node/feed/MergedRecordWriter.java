@@ -77,7 +77,10 @@ final class MergedRecordWriter {
     return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + recordsInFlight;
   }
 
-  /** Whether the leader must refuse further merges until the sink has caught up. */
+  /**
+   * Returns whether the queue is full, so that the leader must reject further forwarded records
+   * until some are written.
+   */
   boolean isFull() {
     return pending.size() >= FeedIntake.MAX_KEYS;
   }

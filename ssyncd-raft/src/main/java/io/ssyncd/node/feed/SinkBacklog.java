@@ -23,12 +23,15 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * A write of fewer records is dominated by fixed costs, so it may only lower the per-record
-   * estimate.
+   * The number of written records that count as one sample of the write speed. A smaller write is
+   * dominated by fixed costs, so it may only lower the estimated time per record.
    */
   private static final long SAMPLE_RECORDS = 500;
 
-  /** The estimate is the median of this many samples, so one stalled write does not change it. */
+  /**
+   * The estimated write time per record is the median of this many samples, so that one stalled
+   * write does not change the estimate.
+   */
   private static final int SAMPLES = 5;
 
   /**
@@ -74,8 +77,8 @@ final class SinkBacklog {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The counters at the start of a write. A successful write covers all changes and losses up to
-   * these values.
+   * The values of the change counter and the content-loss counter when a write started. If the
+   * write succeeds, everything counted up to these values has been written.
    */
   record Write(long changes, long losses, long startNanos) {}
 
@@ -89,17 +92,23 @@ final class SinkBacklog {
     changes += records;
   }
 
-  /** Records that a snapshot replaced the table, so any record may have changed. */
+  /** Records that a snapshot replaced the replicated state, so any record may have changed. */
   synchronized void onTableReplaced() {
     changes += Integer.MAX_VALUE;
   }
 
-  /** Records that the sink was emptied, or that a new process took its place. */
+  /**
+   * Records that the kernel tables were emptied or the proxy was restarted, so all records must be
+   * written again.
+   */
   synchronized void onContentsLost() {
     losses++;
   }
 
-  /** Records that all changes so far came from this host, so the sink has them. */
+  /**
+   * Marks all changes so far as written. Called on the leader, whose changes originate in its own
+   * proxy or kernel.
+   */
   synchronized void markUpToDate() {
     written = changes;
   }
@@ -111,7 +120,11 @@ final class SinkBacklog {
     return write;
   }
 
-  /** Records a write that brought the whole sink up to date by writing this many records. */
+  /**
+   * Records a successful write that brought the proxy or kernel fully up to date.
+   *
+   * @param records the number of records that were written
+   */
   synchronized void onWriteSucceeded(Write write, long records, long nowNanos) {
     written = Math.max(written, write.changes());
     refills = Math.max(refills, write.losses());
@@ -143,7 +156,10 @@ final class SinkBacklog {
     return running != null;
   }
 
-  /** Returns whether a write should start now, so that the member stays ready while it runs. */
+  /**
+   * Returns whether enough changes are pending that a write should start early, before they would
+   * delay a failover too long.
+   */
   synchronized boolean isGrowingLarge() {
     return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
   }
@@ -154,7 +170,7 @@ final class SinkBacklog {
   }
 
   /**
-   * Returns whether the backlog would delay a takeover.
+   * Returns the failover readiness that results from the unwritten records.
    *
    * @param total the number of replicated records that belong in the sink
    * @param left the records that the running write has yet to send, if the sink reports that

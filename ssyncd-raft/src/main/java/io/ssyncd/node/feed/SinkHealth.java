@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class SinkHealth {
   /**
-   * How often the replicated records are scanned to see whether an incomplete write still matters.
+   * How often the replicated state is scanned to check whether the records that a write failed to
+   * restore still exist.
    */
   private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
@@ -109,7 +110,10 @@ public final class SinkHealth {
     logRefusals();
   }
 
-  /** Warns once for each set of reasons, because a standby repeats its writes continuously. */
+  /**
+   * Logs a warning about records that could not be restored, but only when the set of reasons
+   * changes, because a standby repeats its writes continuously.
+   */
   private void logRefusals() {
     Set<String> reasons = new TreeSet<>();
     for (ScopeReport report : reports) {
@@ -162,8 +166,9 @@ public final class SinkHealth {
   }
 
   /**
-   * Records a write that ended early, without entering the FAILED state. If it was the promotion's
-   * write, other writes may change the state again, because the promotion may not retry soon.
+   * Records a write that ended early, without entering the FAILED state. If a promotion's write was
+   * aborted, other writes may update the sink's state again, because the promotion may not retry
+   * soon.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;

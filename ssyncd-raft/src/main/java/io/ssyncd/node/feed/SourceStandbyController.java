@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SourceStandbyController {
   /**
-   * A starting source also reports records used this long ago, because the VIP is polled only twice
-   * a second.
+   * A source that starts also reports the records that were used within this time before its start,
+   * because the VIP's arrival is detected with a delay (it is polled twice a second).
    */
   private static final Duration LOOK_BACK = Duration.ofMillis(1500);
 
@@ -102,7 +102,10 @@ public final class SourceStandbyController {
     }
   }
 
-  /** Sets the count of merged records that the leader of this term has yet to write. */
+  /**
+   * Sets the supplier of the number of forwarded records that this leader has committed but not yet
+   * written to its proxy or kernel.
+   */
   void setUnwrittenMergeCounter(LongSupplier count) {
     unwrittenMerges = count;
   }
@@ -120,7 +123,10 @@ public final class SourceStandbyController {
     return nowNanos - lastDrainedNanos > Readiness.MAX_DELAY.toNanos() ? records : 0;
   }
 
-  /** Whether the VIP's location was known at the last tick. For the node's thread only. */
+  /**
+   * Returns whether the VIP's location was known at the last tick. Must be called on the node
+   * thread.
+   */
   boolean isVipKnown() {
     return vipKnown;
   }

@@ -98,10 +98,9 @@ final class StandbyFeedSync {
    */
   synchronized void onEmptied(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
-      changeCount +=
-          changeCount == writtenChangeCount
-              ? 1
-              : 0; // The emptied sink now has a non-zero lag and needs a complete refill.
+      // Pound or the kernel lost its records, so all of them must be written again, as in the
+      // initial sync.
+      changeCount += changeCount == writtenChangeCount ? 1 : 0;
       initialSyncSinceNanos =
           initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
       markDirty(scopes);

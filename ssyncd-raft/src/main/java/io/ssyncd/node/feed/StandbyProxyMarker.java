@@ -9,8 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Remembers across restarts that this host runs its proxies while it is a standby. Without it, a
- * proxy that fails to start at boot would look like one that is started only on promotion.
+ * A marker file that records that this host normally runs its proxies while it is a standby.
+ * Without the file, a proxy that fails to start at boot would look like one that is deliberately
+ * started only on promotion.
  */
 public final class StandbyProxyMarker {
 
@@ -21,9 +22,9 @@ public final class StandbyProxyMarker {
   private volatile boolean set;
 
   /**
-   * Reads the marker.
+   * Loads the marker file from the data directory.
    *
-   * @param writer writes the file, so that the node's thread does not wait for the disk
+   * @param writer writes the file, so that the node thread does not wait for the disk
    */
   public StandbyProxyMarker(Path dataDirectory, Executor writer) {
     this.file = dataDirectory.resolve("proxies-run-on-standby");
@@ -35,7 +36,10 @@ public final class StandbyProxyMarker {
     return set;
   }
 
-  /** Sets the marker. The node's thread calls this. */
+  /**
+   * Records that this host runs its proxies as a standby, and writes the marker file
+   * asynchronously. Called on the node thread.
+   */
   void set() {
     if (!set) {
       set = true;

@@ -70,11 +70,12 @@ public final class UnrestorableRecordsCheck {
   }
 
   /**
-   * Returns the readiness of the feeds whose records this member would not write, by subject. A
-   * kind that another member replicates and this one has not enabled is a mistake. A stopped feed
-   * and a farm that exists only on other hosts are deliberate.
+   * Returns the failover readiness of each farm or record kind whose records this member would not
+   * restore, keyed by its display name. A record kind that another member replicates but this
+   * member has not enabled counts as a misconfiguration. Stopped replication, and a farm that
+   * exists only on other hosts, count as deliberate.
    *
-   * @param enabledElsewhere whether another member replicates a subject
+   * @param enabledElsewhere tests whether another member replicates the named farm or record kind
    */
   public Map<String, Readiness> readiness(Predicate<String> enabledElsewhere) {
     Map<String, Readiness> subjects = new TreeMap<>();

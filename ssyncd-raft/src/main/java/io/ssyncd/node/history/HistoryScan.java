@@ -181,8 +181,9 @@ final class HistoryScan {
   }
 
   /**
-   * Adds the restored values to the histories. The real restore keeps records that changed after
-   * the save, but the log alone does not show which.
+   * Adds the values from a restored snapshot file to the record histories. The actual restore keeps
+   * records that changed after the snapshot was saved, but the log alone does not show which
+   * records those were.
    */
   private void finishRestore(
       long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {

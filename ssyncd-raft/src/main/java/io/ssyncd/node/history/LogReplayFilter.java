@@ -8,8 +8,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Determines from the Raft log alone which entries took effect, using the same rules for duplicate
- * and stale entries as {@link io.ssyncd.table.SessionTable}. If the log starts in the middle of an
- * epoch, the first batch is assumed valid until a batch from a later epoch proves it stale.
+ * and stale entries as {@link io.ssyncd.table.SessionTable}. An epoch is one leader's period of
+ * writing. If the compacted log starts in the middle of an epoch, the first batch is assumed valid
+ * until a batch from a later epoch proves it stale.
  */
 final class LogReplayFilter {
   private static final int MAX_REQUESTS = 4096;
@@ -76,7 +77,8 @@ final class LogReplayFilter {
   }
 
   /**
-   * Starts a new epoch. Called for an effective OPEN entry and at the end of a snapshot restore.
+   * Resets the expected batch sequence for a new leader epoch. Called when a leader's first entry
+   * (OPEN) takes effect, and at the end of a snapshot restore.
    */
   void startEpoch(long index, @Nullable String by) {
     epoch = index;

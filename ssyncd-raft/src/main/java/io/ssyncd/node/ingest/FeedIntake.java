@@ -86,7 +86,10 @@ public final class FeedIntake implements Intake {
     this.readsLabels = readsLabels;
   }
 
-  /** Skips the records that fail a test at the moment they would enter a batch. */
+  /**
+   * Sets a filter that each queued record must pass when it is moved into a batch. Records that
+   * fail the filter are dropped.
+   */
   void setAdmissionFilter(Predicate<SessionRecord> test) {
     synchronized (pending) {
       admissionFilter = test;

@@ -235,8 +235,8 @@ public final class IngestBatcher {
   }
 
   /**
-   * The remaining changes are blocked until all members are upgraded. No event signals that, so
-   * poll.
+   * Schedules another attempt to propose the queued changes that are blocked until all members are
+   * upgraded. No event signals the upgrade, so polling is needed.
    */
   private void schedulePoll() {
     if (!pollScheduled && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
@@ -353,8 +353,9 @@ public final class IngestBatcher {
   }
 
   /**
-   * Triggers a resync for each queue that has drained after an overflow. This also runs if all
-   * changes were rejected, because a full replicated state still needs the dropped deletions.
+   * Triggers a resync for each ingest queue that has drained after an overflow. This also runs if a
+   * record limit rejected all queued changes, because the deletions that the overflow dropped must
+   * still be replicated.
    */
   private void notifyCapacityAvailable() {
     for (FeedIntake intake : intakes) {

@@ -23,7 +23,8 @@ public record ClusterContents(
   }
 
   /**
-   * Returns whether the cluster holds no records. A new member that has never caught up assumes so.
+   * Returns whether the cluster holds no records. A new member that has never caught up with the
+   * log assumes that the cluster is empty.
    */
   boolean isEmpty() {
     return (isKnown() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();

@@ -53,8 +53,8 @@ public record HandoverPrecheck(
     MemberReadiness leaders = readiness(leader.get());
     boolean clientsAreThere =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
-    // Refuse a less ready target, unless it already has the clients and they would not follow the
-    // leader.
+    // Refuse a target that is less ready than the leader, unless the target already receives the
+    // client traffic and the VIP does not follow the leader.
     if (Ranking.isWorseTarget(its, leaders) && (vipFollowsLeader || !clientsAreThere)) {
       return new TransferCheck(
           name,
@@ -79,8 +79,8 @@ public record HandoverPrecheck(
 
   /**
    * Returns a member's readiness as a handover target. If the VIP follows the leader, a stopped
-   * proxy always counts as an outage. Otherwise a 1.0.0 member's stopped proxy is assumed to start
-   * on promotion.
+   * proxy always counts as an outage. Otherwise, on a member that runs ssyncd 1.0.0, a stopped
+   * proxy is assumed to start on promotion.
    */
   private MemberReadiness readiness(MemberInfo known) {
     MemberReadiness readiness =

@@ -16,8 +16,8 @@ final class IngestGate {
   private boolean closed;
 
   /**
-   * @param deadline the time after the election from which written farms no longer wait for the
-   *     remaining ones
+   * @param deadline the time after the election at which ingest starts for the farms whose sessions
+   *     are restored, even if other farms are not finished
    */
   IngestGate(Duration deadline) {
     this.deadline = deadline;

@@ -133,8 +133,9 @@ public final class LeadershipTransferCoordinator {
       if (best.isEmpty()) {
         return refused("no other member that could become leader is reachable");
       }
-      // If the VIP follows the leader, refuse a successor that serves less, because it would cause
-      // an outage and hand leadership back. Otherwise its proxy may start on promotion.
+      // If the VIP follows the leader, refuse a successor that can serve fewer clients, because the
+      // transfer would cause an outage and be reversed. In other setups, the successor's proxy may
+      // be started on promotion.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader && raft.status().role() == Role.LEADER && Ranking.servesMore(own, its)) {
@@ -233,7 +234,10 @@ public final class LeadershipTransferCoordinator {
     }
   }
 
-  /** Hands leadership to a better member if this one leads and is not ready. */
+  /**
+   * Transfers leadership to a better-prepared member if this member is the leader and is not ready
+   * to serve clients.
+   */
   public void handOverIfNotReady(boolean leads, MemberReadiness readiness) {
     long now = System.nanoTime();
     own = readiness;
@@ -262,7 +266,10 @@ public final class LeadershipTransferCoordinator {
     }
   }
 
-  /** Tracks this member's readiness as on a follower, so it never starts a transfer. */
+  /**
+   * Records this member's readiness without starting a leadership transfer, even if this member is
+   * the leader.
+   */
   public void observeReadiness(MemberReadiness readiness) {
     handOverIfNotReady(/* leads= */ false, readiness);
   }

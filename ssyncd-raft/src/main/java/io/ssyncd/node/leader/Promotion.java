@@ -190,8 +190,9 @@ public final class Promotion {
   }
 
   /**
-   * Checks whether this leader's OPEN entry has been applied or superseded. Called after an OPEN
-   * entry, a command or a snapshot is applied.
+   * Checks whether this leader's first log entry (OPEN) has been applied, or has been superseded by
+   * another OPEN entry or a snapshot restore. Called after an OPEN entry, a command or a snapshot
+   * is applied.
    */
   public void checkEpoch() {
     LeaderTerm now = leaderTerm;

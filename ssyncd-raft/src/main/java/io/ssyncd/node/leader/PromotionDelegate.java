@@ -10,7 +10,8 @@ import java.util.concurrent.CompletableFuture;
  */
 public interface PromotionDelegate {
   /**
-   * Creates the sources and sinks of a term whose OPEN entry is applied, without starting them.
+   * Creates, without starting them, the sources and sinks of a leader whose first log entry (OPEN)
+   * has been applied.
    *
    * @param of the promotion to notify of their progress
    */

@@ -80,8 +80,8 @@ public final class QuorumLossRecovery {
   private boolean servedBeforeCluster;
 
   /**
-   * Whether this member may still turn out to have clients from before the cluster existed. Never
-   * becomes true again once reset.
+   * Whether this host may have served clients before the cluster held any records. Once false, this
+   * flag never becomes true again.
    */
   private boolean mayPredateCluster = true;
 
@@ -201,8 +201,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Whether another member leads and receives the traffic. A VIP that arrives here later is in
-   * transit or has failed over, so this host has no clients from before the cluster existed.
+   * Returns whether another member is the leader and receives the client traffic. In that case, a
+   * VIP that arrives here later is the result of a failover, and does not mean that this host
+   * served clients before the cluster was formed.
    */
   private boolean isOtherLeaderServing(LogStatus status) {
     String leader = status.leader();

@@ -14,12 +14,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * After an unplanned election, transfers leadership to a healthy member that holds the VIP, so that
- * the VIP does not have to move. The holder is either the old leader, which had only paused, or the
- * member that keepalived chose during the election.
+ * the VIP does not have to move. The holder is either the previous leader, which had only paused,
+ * or the member that keepalived chose during the election.
  *
- * <p>The new leader's promotion continues meanwhile, so a real crash is handled without delay. Its
- * track file value takes over an abandoned VIP but preempts no serving member. Confined to the node
- * thread.
+ * <p>The new leader's promotion continues meanwhile, so a real crash is handled without delay.
+ * During the wait, the new leader's VRRP priority is high enough to take a VIP that no host holds,
+ * but too low to preempt a serving member. Confined to the node thread.
  */
 public final class VipHolderHandover {
   /**
@@ -39,8 +39,8 @@ public final class VipHolderHandover {
   private long transferTerm = -1;
 
   /**
-   * Whether the VIP holder is reachable. If so, it gets twice as long to report that it is a
-   * follower.
+   * Whether the VIP holder is reachable. If so, the new leader waits twice as long for the holder
+   * to report that it is a follower.
    */
   private boolean holderReachable;
 
@@ -78,8 +78,8 @@ public final class VipHolderHandover {
     }
     String holder = successors.vipHolder(own).orElse(null);
     holderReachable = holder != null;
-    // Require FOLLOWER or DRAINING, because a crashed or paused leader's last status message shows
-    // neither.
+    // Hand over only to a holder that reports FOLLOWER or DRAINING. A crashed or paused former
+    // leader still shows a leader state in its last status message.
     NodeState state = holder == null ? null : members.state(holder);
     if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
       log.info("{} holds the VIP and can serve clients, so it should be the leader.", holder);

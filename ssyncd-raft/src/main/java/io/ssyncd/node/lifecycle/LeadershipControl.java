@@ -17,7 +17,10 @@ import org.slf4j.LoggerFactory;
  * <p>Any thread may call it. The node's thread performs the resulting leadership transfer.
  */
 public final class LeadershipControl {
-  /** Operators see and configure these messages under the name of the public class. */
+  /**
+   * Uses {@link SyncNode}'s logger, so that operators can configure these log messages under a
+   * public class name.
+   */
   private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
 
   private final NodeConfig config;

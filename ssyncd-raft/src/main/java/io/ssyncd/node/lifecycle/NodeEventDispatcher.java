@@ -194,7 +194,8 @@ public final class NodeEventDispatcher {
       parts.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
       parts.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
       if (!closing) {
-        // A keepalived that was killed leaves the VIP behind, although traffic goes elsewhere.
+        // Ignore the VIP if keepalived was killed: the address then stays on the interface,
+        // although traffic goes to another host.
         parts.vipFollower.tick(now, vip.holdsVip() && !parts.traffic.isKeepalivedGone());
         parts.leadershipReturn.tick(promotion.view(), vip, readiness);
         parts.recovery.tick(
@@ -254,8 +255,8 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     copyConfigDigestsFromLeader();
-    // Publish directly after the update, because the handover hold-down assumes that status
-    // messages are current when sent.
+    // Publish the readiness immediately after computing it, because the delay before an automatic
+    // handover assumes that status messages are current when sent.
     parts.readiness.update();
     parts.announcer.publish();
     parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));

@@ -14,16 +14,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts a node once, gives access to its {@link NodeComponents}, and stops it once. The parts stay
- * accessible after {@link #close}, so that the last status can still be read.
+ * Starts a node once, gives access to its {@link NodeComponents}, and stops the node once. The
+ * components stay accessible after {@link #close}, so that the last status can still be read.
  *
  * <p>Thread-safe. {@link #start} and {@link #close} block the calling thread.
  */
 public final class NodeLifecycle {
-  /** Operators see and configure these messages under the name of the public class. */
+  /**
+   * Uses {@link SyncNode}'s logger, so that operators can configure these log messages under a
+   * public class name.
+   */
   private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
 
-  /** Assembles the node's parts once its data directory is open. */
+  /** Creates the node's components once its data directory is open. */
   @FunctionalInterface
   public interface PartsFactory {
     NodeComponents create(DataDirectory directory);
@@ -34,14 +37,17 @@ public final class NodeLifecycle {
   private final AtomicBoolean started = new AtomicBoolean();
   private final AtomicBoolean closed = new AtomicBoolean();
 
-  /** Null before the start and after a failed start. */
+  /** The node's components; null before the node is started and after a failed start. */
   private volatile @Nullable NodeComponents parts;
 
   public NodeLifecycle(NodeConfig config) {
     this.config = config;
   }
 
-  /** See {@link SyncNode#start}. If the Raft log does not start, the parts are closed again. */
+  /**
+   * Opens the data directory, creates the node's components and starts the Raft log; see {@link
+   * SyncNode#start}. If the log fails to start, the components are closed again.
+   */
   public void start(PartsFactory factory) throws LogRefusedException {
     if (!started.compareAndSet(false, true)) {
       throw new IllegalStateException("This SyncNode has already been started.");
@@ -66,7 +72,7 @@ public final class NodeLifecycle {
   }
 
   /**
-   * Returns the parts of the started node.
+   * Returns the components of the started node.
    *
    * @throws IllegalStateException if the node has not been started or its start failed
    */
@@ -78,12 +84,18 @@ public final class NodeLifecycle {
     return current;
   }
 
-  /** See {@link SyncNode#halted}. */
+  /**
+   * Returns a future that completes with the reason when a fatal error halts this member; see
+   * {@link SyncNode#halted}.
+   */
   public CompletableFuture<String> haltReason() {
     return haltReason.copy();
   }
 
-  /** See {@link SyncNode#close}. Only the first call has an effect. */
+  /**
+   * Commits pending changes, hands over the VIP and stops the node; see {@link SyncNode#close}.
+   * Only the first call has an effect.
+   */
   public void close() {
     NodeComponents current = parts;
     if (!closed.compareAndSet(false, true) || current == null) {

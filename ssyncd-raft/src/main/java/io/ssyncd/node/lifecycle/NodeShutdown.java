@@ -24,7 +24,10 @@ public final class NodeShutdown {
   private static final Duration FEED_CLOSE_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration POLL = Duration.ofMillis(20);
 
-  /** Limits a long promotion.deadline to well below systemd's default stop timeout of 90 s. */
+  /**
+   * The longest time that shutdown waits for another member to take the VIP. The limit keeps a long
+   * promotion.deadline well below systemd's default stop timeout of 90 s.
+   */
   private static final Duration MAX_HANDOVER_WAIT = Duration.ofSeconds(30);
 
   private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);

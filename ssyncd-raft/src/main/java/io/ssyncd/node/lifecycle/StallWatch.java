@@ -30,8 +30,8 @@ final class StallWatch {
   private static final int MIN_MISSED = 6;
 
   /**
-   * A stall must also last this many election timeouts, because a long timeout indicates that long
-   * pauses are expected.
+   * The minimum duration of a stall, in election timeouts. The duration scales with the timeout,
+   * because an operator who sets a long timeout expects long pauses.
    */
   private static final int ELECTION_TIMEOUTS = 3;
 
@@ -42,10 +42,13 @@ final class StallWatch {
   private final long maxMissed;
   private final AtomicInteger missed = new AtomicInteger();
 
-  /** Keeps at most one write queued while the disk hangs. */
+  /**
+   * Whether a write of the heartbeat file is queued. The flag prevents writes from piling up while
+   * the disk hangs.
+   */
   private final AtomicBoolean writeQueued = new AtomicBoolean();
 
-  // Owned by the watch thread.
+  // The following two fields are accessed only by the thread that checks for stalls.
   private boolean stalled;
   private long nextTransferNanos = System.nanoTime();
 

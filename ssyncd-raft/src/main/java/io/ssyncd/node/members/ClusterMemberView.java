@@ -28,9 +28,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * This member's view of the cluster members, based on their latest status messages. Lag is measured
- * against the local commit index at the time a message may have been sent, and is capped by a
- * history of {@value #SAMPLES} samples. Thread-safe.
+ * This member's view of the cluster members, based on their latest status messages. A member's lag
+ * is measured against the local commit index at the earliest time when its message may have been
+ * sent. Only the last {@value #SAMPLES} samples of the commit index are kept, which caps the
+ * reported lag time. Thread-safe.
  */
 public final class ClusterMemberView {
   /**
@@ -44,8 +45,8 @@ public final class ClusterMemberView {
   private static final int SAMPLES = 128;
 
   /**
-   * How long a former leader's reachability is distrusted. A crashed leader appears reachable for
-   * 1.5 s, which is longer than an election takes.
+   * How long a former leader is suspected of having crashed, although it appears reachable. A
+   * crashed leader appears reachable for 1.5 s, which is longer than an election takes.
    */
   private static final Duration RECENT_LEADER_WINDOW = Duration.ofSeconds(2);
 
@@ -78,7 +79,10 @@ public final class ClusterMemberView {
       return member.name();
     }
 
-    /** Returns what the member last reported, even if it is unreachable now. */
+    /**
+     * Returns the failover readiness that the member last reported, even if the member is
+     * unreachable now.
+     */
     public MemberReadiness readiness() {
       return notice == null ? NOT_REPORTED : notice.readiness();
     }
@@ -226,7 +230,10 @@ public final class ClusterMemberView {
     return its.with(MemberReadiness.DAEMON, its.get(MemberReadiness.DAEMON).worseOf(late));
   }
 
-  /** Returns whether another member is ready for a subject, or is catching up on it. */
+  /**
+   * Returns whether another member reports itself as ready or catching up for the named farm or
+   * record kind.
+   */
   public boolean isEnabledElsewhere(String subject) {
     return listMembers().stream()
         .filter(known -> !known.name().equals(self))
@@ -235,10 +242,10 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns a member whose setup makes an {@linkplain io.ssyncd.node.Endpoint#optionalParts
-   * optional part} mandatory here. That is the leader if it has the part, or any other balancer if
-   * all reachable ones have it. An extra part on one of two standbys therefore does not depose the
-   * leader.
+   * Returns another member that has an {@linkplain io.ssyncd.node.Endpoint#optionalParts optional
+   * setup feature}, such as a source NAT rule, if this host must therefore have the feature too. A
+   * feature is required if the leader has it, or if all other reachable balancers have it. A
+   * feature on only one of two standbys therefore does not make the leader unready.
    */
   public Optional<String> findReferenceMember(String part) {
     List<MemberInfo> others =

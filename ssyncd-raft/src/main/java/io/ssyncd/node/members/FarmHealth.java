@@ -42,7 +42,10 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
     UNPREPARED
   }
 
-  /** Returns the part of a member's readiness that 1.0.0 can express. */
+  /**
+   * Converts a member's readiness to the problem list that ssyncd 1.0.0 understands. Details that
+   * this format cannot express are dropped.
+   */
   public static FarmHealth of(MemberReadiness readiness) {
     SortedMap<String, Problem> problems = new TreeMap<>();
     readiness

@@ -54,8 +54,8 @@ public final class MemberStatusCodec {
   private static final int READINESS = 15;
 
   /**
-   * The tag of a field that names one optional part of the host's setup. Release 1.0.0 neither
-   * sends nor reads it.
+   * The tag of a field that names one optional feature of the host's setup, such as a source NAT
+   * rule. Release 1.0.0 neither sends nor reads this field.
    */
   private static final int PART = 16;
 

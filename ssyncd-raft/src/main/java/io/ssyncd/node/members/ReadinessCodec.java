@@ -30,7 +30,10 @@ final class ReadinessCodec {
   private static final int MAX_TEXT_BYTES = 255;
   private static final int MAX_SUBJECT_BYTES = 2 * (1 + MAX_TEXT_BYTES) + 10;
 
-  /** The index of an impact is its code. Add new impacts at the end. */
+  /**
+   * The failover impacts in wire order: an impact's list index is its encoded value. Add new
+   * impacts at the end.
+   */
   private static final List<Readiness.Impact> IMPACTS =
       List.of(
           Readiness.Impact.NONE,
@@ -41,7 +44,10 @@ final class ReadinessCodec {
 
   private ReadinessCodec() {}
 
-  /** Encodes the worst subjects first, in at most {@value #MAX_BYTES} bytes. */
+  /**
+   * Encodes a member's readiness per resource in at most {@value #MAX_BYTES} bytes. The most severe
+   * problems come first, and those that do not fit are summarised in one entry.
+   */
   static byte[] encode(MemberReadiness readiness) {
     List<String> subjects = new ArrayList<>(readiness.subjects().keySet());
     subjects.sort(
@@ -89,7 +95,8 @@ final class ReadinessCodec {
   }
 
   /**
-   * Decodes the whole buffer. An impact of a later release counts as lost state.
+   * Decodes a member's readiness from the rest of the buffer. An unknown impact code from a later
+   * release is read as {@code STATE_LOST}.
    *
    * @throws java.nio.BufferUnderflowException if the field is truncated
    */

@@ -75,7 +75,10 @@ public final class UpgradeGate implements Proposer.Gate {
     return supportedFormats;
   }
 
-  /** Whether records of a kind may be proposed. */
+  /**
+   * Returns whether records of this kind may be proposed, which requires that no member's release
+   * is too old to read them.
+   */
   public boolean isOpen(Kind kind) {
     return kind.isReadByAll() || isOpen(kind.code());
   }

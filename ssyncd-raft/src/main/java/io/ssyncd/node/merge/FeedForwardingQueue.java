@@ -28,8 +28,8 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   private static final Duration VIP_DETECTION_TIMEOUT = Duration.ofSeconds(3);
 
   /**
-   * Sessions used this long after the VIP left are still forwarded, because queued packets are
-   * still served.
+   * Sessions that were used up to this long after the VIP left this host are still forwarded,
+   * because the proxy still serves packets that had already arrived.
    */
   private static final Duration VIP_SLACK = Duration.ofMillis(250);
 
@@ -90,8 +90,8 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
    */
   boolean filterCollected(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
-    // NAT rules also serve clients whose ARP entry still names this host after the VIP has left.
-    // Kernel tables are read only for a short time after that, so all their records count.
+    // Forward all kernel records regardless of the VIP. NAT rules keep serving clients with a stale
+    // ARP entry after the VIP has left, and kernel tables are polled only briefly after that.
     boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
     long vipUntilMs =
         allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();

@@ -57,14 +57,19 @@ final class Outbox {
     return records.values().stream().limit(maxRecords).toList();
   }
 
-  /** Removes a record, unless another one has replaced it. */
+  /**
+   * Removes the record from the queue, unless a different record with the same key has replaced it.
+   */
   synchronized void remove(SessionRecord record) {
     if (records.remove(record.key(), record)) {
       bytes -= estimateBytes(record);
     }
   }
 
-  /** Removes and returns the records that pass a test, which must be quick. */
+  /**
+   * Removes and returns the records that match the predicate. The predicate must be fast, because
+   * it runs under the queue's lock.
+   */
   synchronized List<SessionRecord> removeMatching(Predicate<SessionRecord> test) {
     List<SessionRecord> taken = new ArrayList<>();
     for (Iterator<SessionRecord> each = records.values().iterator(); each.hasNext(); ) {
@@ -78,7 +83,9 @@ final class Outbox {
     return taken;
   }
 
-  /** Removes the record of a key if it was last used at that time or earlier. */
+  /**
+   * Removes the queued record with this key if its last-used time is at or before {@code usedMs}.
+   */
   synchronized void removeIfNotNewerThan(SessionKey key, long usedMs) {
     SessionRecord queued = records.get(key);
     if (queued != null && queued.usedMs() <= usedMs) {

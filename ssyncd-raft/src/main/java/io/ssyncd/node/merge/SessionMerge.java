@@ -64,7 +64,9 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
   private volatile @Nullable Long vipSeenNanos;
 
-  /** Accessed only on the sender thread. */
+  /**
+   * Whether another forwarding attempt is already scheduled. Accessed only on the sender thread.
+   */
   private boolean recheckScheduled;
 
   private final AtomicBoolean vipPollScheduled = new AtomicBoolean();

@@ -10,26 +10,28 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * Decides when a leader that is not ready hands leadership to a better member. Not thread-safe;
- * times come from {@link System#nanoTime}.
+ * Decides when a leader that is not ready transfers leadership to a better-prepared member. Not
+ * thread-safe; times come from {@link System#nanoTime}.
  *
  * <p>Two rules prevent endless handovers. First, each handover goes to a strictly better member
  * ({@link Ranking#isBetter}). Second, a problem that disappeared after stepping down {@value
- * #MAX_FUTILE_HANDOVERS} times in a row is assumed to be caused by leadership itself. The member
- * then uses the readiness that it had as a follower for that subject.
+ * #MAX_FUTILE_HANDOVERS} times in a row is assumed to be caused by leadership itself, so that any
+ * successor would have it too. For the affected resource, the member then uses the readiness that
+ * it had as a follower.
  */
 public final class HandoverPolicy {
 
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * The longest pause between two handovers, and the time after which a member counts as stable.
+   * The longest pause between two handovers. A member that has been the leader for this long also
+   * forgets the earlier problems that have not returned.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
   /**
-   * After this long as a follower, a member resets its count of handovers that leadership itself
-   * had caused.
+   * After this long as a follower, a member forgets how often its problems disappeared when it
+   * stepped down.
    */
   private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
@@ -37,10 +39,13 @@ public final class HandoverPolicy {
   private final boolean clientsFollow;
   private final Backoff pause;
 
-  /** The current problems of this member, by subject. */
+  /** This member's current readiness problems, by affected resource, such as a farm. */
   private final Map<String, Problem> problems = new HashMap<>();
 
-  /** The subjects whose problems ended or shrank when this member last stepped down. */
+  /**
+   * For each resource, how often in a row its problem disappeared or became less severe after this
+   * member stepped down.
+   */
   private final Map<String, FutileHandoverCount> futile = new HashMap<>();
 
   /**
@@ -49,7 +54,10 @@ public final class HandoverPolicy {
    */
   private final Map<String, Problem> atHandover = new HashMap<>();
 
-  /** This member's readiness, without the problems that leadership causes. */
+  /**
+   * This member's readiness, without the problems that have repeatedly appeared only while it was
+   * the leader.
+   */
   private MemberReadiness own = MemberReadiness.of(Map.of());
 
   private boolean leads;
@@ -146,7 +154,10 @@ public final class HandoverPolicy {
     return yieldsTo(candidate, subject -> true);
   }
 
-  /** Returns whether a handover to the candidate is due, because the hold-down has passed. */
+  /**
+   * Returns whether a handover to the candidate is due, because the candidate would improve a
+   * problem that has lasted for the hold-down time.
+   */
   public boolean isHandoverDueTo(MemberReadiness candidate) {
     return yieldsTo(candidate, this::hasOutlastedHoldDown);
   }
@@ -164,8 +175,8 @@ public final class HandoverPolicy {
 
   /**
    * Returns whether the candidate is strictly better and improves a problem that justifies a
-   * handover. The candidate's configured costs count too, so a leader that is refilling its proxy
-   * does not yield to a standby without standby sync.
+   * handover. The candidate's deliberate limitations count too. For example, a leader that is
+   * refilling its proxy does not hand over to a standby whose standby sync is disabled.
    */
   private boolean yieldsTo(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)
@@ -180,7 +191,8 @@ public final class HandoverPolicy {
     if (!clientsFollow) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
-    // A backlog of less than a second is written before a handover would finish.
+    // Do not hand over for pending records that take less than a second to write, because the
+    // handover would take longer.
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 

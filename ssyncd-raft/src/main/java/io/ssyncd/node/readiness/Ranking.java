@@ -9,8 +9,8 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * Compares members by their readiness for a failover. Problems of the subject {@link
- * MemberReadiness#CLUSTER} are ignored.
+ * Compares members by their readiness for a failover. Cluster-wide problems ({@link
+ * MemberReadiness#CLUSTER}) are ignored, because a different leader would not fix them.
  */
 public final class Ranking {
 
@@ -19,7 +19,8 @@ public final class Ranking {
   static final int OUTAGE = 3;
 
   /**
-   * The severity of an outage of a {@link #WHOLE_HOST} subject, which affects all farms at once.
+   * The severity of an outage that affects all farms on a host: the host cannot take the VIP, its
+   * daemon is stalled, or it is in maintenance mode.
    */
   private static final int TOTAL_OUTAGE = 4;
 
@@ -27,16 +28,17 @@ public final class Ranking {
       Set.of(MemberReadiness.VIP, MemberReadiness.DAEMON, MemberReadiness.MAINTENANCE);
 
   /**
-   * A total order in which the better successor is greater. It extends {@link #isBetter}: it counts
-   * outages, then losses, then backlogs, and breaks ties by deliberate costs and estimated time.
+   * A total order of members in which the better successor is greater. The order is consistent with
+   * {@link #isBetter}. It compares the numbers of outages, then of session losses, then of write
+   * backlogs, and breaks ties by deliberate limitations and the estimated time to catch up.
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
       Comparator.<MemberReadiness>comparingInt(member -> problems(member, TOTAL_OUTAGE).size())
           .thenComparingInt(member -> problems(member, OUTAGE).size())
           .thenComparingInt(member -> problems(member, LOSS).size())
           .thenComparingInt(member -> problems(member, DELAY).size())
-          // Break ties against a proxy that sends no session events, because one that only refuses
-          // old sessions still replicates new ones.
+          // In a tie, rank a proxy that sends no session events lower than one that rejects
+          // restored sessions, because the latter still replicates new sessions.
           .thenComparingInt(
               member -> select(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
           .thenComparingInt(member -> select(member, its -> level(its) == OUTAGE).size())

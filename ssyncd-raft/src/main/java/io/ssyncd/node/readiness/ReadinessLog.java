@@ -14,7 +14,7 @@ public final class ReadinessLog {
 
   private final Map<String, MemberReadiness> logged = new HashMap<>();
 
-  /** Logs the changes since the previous call. One thread calls this. */
+  /** Logs the changes in the members' readiness since the previous call. Not thread-safe. */
   public void update(Map<String, MemberReadiness> members) {
     // Log lost contact at info level, because the loss of the leader already has its own warning.
     logged.keySet().stream()
@@ -32,7 +32,8 @@ public final class ReadinessLog {
               if (before != null && isSame(before.get(subject), its)) {
                 return;
               }
-              // Every election causes brief cluster problems, and lasting ones have their own logs.
+              // Log cluster-wide problems at info level, because every election causes them
+              // briefly, and lasting ones have their own log messages.
               if (its.state() == Readiness.State.CATCHING_UP
                   || subject.equals(MemberReadiness.CLUSTER)) {
                 log.info("{}", describeProblem(member, subject, its));

@@ -49,7 +49,7 @@ public final class ReadinessMonitor {
   private record Result(MemberReadiness own, MemberReadiness reported, long atNanos) {}
 
   /**
-   * The parts of the node that readiness depends on.
+   * The components from which this member's failover readiness is computed.
    *
    * @param caughtUp whether the member has applied the committed log once since its start
    * @param vipReadiness whether keepalived would give the VIP to this member
@@ -86,12 +86,18 @@ public final class ReadinessMonitor {
     standbySyncConfig = next.materialise();
   }
 
-  /** Returns how well this host could serve. It omits {@link MemberReadiness#CLUSTER}. */
+  /**
+   * Returns this host's readiness to serve clients, without cluster-wide problems ({@link
+   * MemberReadiness#CLUSTER}).
+   */
   public MemberReadiness own() {
     return result.own();
   }
 
-  /** Returns what this member reports to operators and to the other members. */
+  /**
+   * Returns the readiness that this member reports to operators and to the other members, including
+   * cluster-wide problems.
+   */
   public MemberReadiness reported() {
     Result last = result;
     return System.nanoTime() - last.atNanos() < MAX_AGE.toNanos()
@@ -191,9 +197,13 @@ public final class ReadinessMonitor {
         : Readiness.unavailable("the member cannot reach a leader, or the leader has no quorum");
   }
 
-  /** Reports sessions of a standby that have not reached the leader's proxy or kernel yet. */
+  /**
+   * Returns "catching up" while sessions that were created on a standby have not reached the
+   * leader's proxy or kernel.
+   */
   private Readiness mergeReadiness(long nowNanos) {
-    // A 1.0.0 leader accepts no forwarded sessions, and that release did not report them.
+    // A leader that runs ssyncd 1.0.0 accepts no forwarded sessions, so pending ones are not
+    // reported as a problem.
     boolean leaderMerges =
         inputs
             .members()
@@ -213,7 +223,7 @@ public final class ReadinessMonitor {
             Duration.ZERO);
   }
 
-  /** Reports a leader whose new sessions do not reach the standbys. */
+  /** Returns a readiness problem if this leader cannot replicate new sessions to the standbys. */
   private Readiness ingestReadiness() {
     if (config.witness()) {
       return Readiness.notReplicating("the leader is a witness, which cannot serve clients");

@@ -11,9 +11,10 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the track file value that keepalived adds to this host's VRRP priority. A leader whose
- * sinks are verified is ready. A member without a quorum is degraded once it has restored its local
- * replica, because no other member could serve better. Confined to the node thread.
+ * Chooses the track file value that keepalived adds to this host's VRRP priority. A leader that has
+ * restored all records to Pound and the kernel gets the highest value (ready). A member without a
+ * quorum gets a reduced value (degraded) once it has restored its local replica, because no other
+ * member could serve better. Confined to the node thread.
  */
 public final class TrackPolicy {
   private final String self;
@@ -113,11 +114,12 @@ public final class TrackPolicy {
   }
 
   /**
-   * Lowers the value of a member that is not ready. A leader stays at {@link TrackFile#DEGRADED},
-   * above all followers, so the best member gets the VIP even if no member is ready.
+   * Lowers the track file value of a member that is not ready. A leader stays at {@link
+   * TrackFile#DEGRADED}, above all followers, so the best member gets the VIP even if no member is
+   * ready.
    *
    * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
-   *     member. It then does not attract the VIP before the deadline.
+   *     member. Such a leader does not take the VIP before the promotion deadline.
    */
   TrackValue withReadiness(
       TrackValue now,
@@ -137,7 +139,8 @@ public final class TrackPolicy {
               ? notReady("leadership is about to move to another member; " + problems)
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
-    // With the strict gate, the followers are in FAULT, so a lower value would help none of them.
+    // With promotion.gate = strict, keepalived on the followers is in FAULT state, so lowering this
+    // value could not move the VIP to them.
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }

@@ -34,8 +34,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps keepalived's track file up to date. It runs on the node's thread, except for {@link
- * #warning}, {@link #track} and the file writes, which have their own thread.
+ * Keeps keepalived's track file up to date. Runs on the node thread, unless a method states
+ * otherwise. {@link #warning} is thread-safe, and the file is written on a separate thread.
  */
 public final class TrackUpdater {
   private static final Logger log = LoggerFactory.getLogger(TrackUpdater.class);
@@ -181,9 +181,9 @@ public final class TrackUpdater {
     now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
     now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // Release 1.0.0 guarantees that the value 100 means no records are missing. Readiness omits
-      // records refused by a full table or by a plug-in without a readiness check, so check those
-      // here.
+      // The track file value 100 guarantees that no records are missing. The readiness check
+      // ignores records rejected by a full kernel table or by a plug-in without its own check, so
+      // look for those records here.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
@@ -220,7 +220,7 @@ public final class TrackUpdater {
         : TrackPolicy.Rank.BEST;
   }
 
-  /** Adjusts the value so that a change of leader moves the VIP at most once. */
+  /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
   private TrackPolicy.TrackValue adjustForHandover(
       TrackPolicy.TrackValue own, PromotionState.View view, long nanos) {
     VipWatch vip = traffic.vip();
@@ -254,7 +254,10 @@ public final class TrackUpdater {
     return state == NodeState.VERIFIED || state == NodeState.INGESTING;
   }
 
-  /** Returns whether this member keeps the VIP for the next leader. Any thread may call it. */
+  /**
+   * Returns whether this former leader is keeping the VIP until the next leader is ready to take
+   * it. Thread-safe.
+   */
   public boolean isHoldingVip() {
     return holding;
   }
@@ -273,8 +276,9 @@ public final class TrackUpdater {
   }
 
   /**
-   * Caps the track value while the node's thread is stuck and cannot update it. The cap is not
-   * FAULT, so the VIP stays if no other member can take it. Call it on the watch thread.
+   * Lowers the track file value while the node thread is stalled and cannot update it. The lowered
+   * value does not put keepalived into FAULT state, so the VIP stays if no other member can take
+   * it. Called on the thread that detects stalls.
    */
   public void setStalled(boolean now) {
     if (stalled != now) {
@@ -329,7 +333,10 @@ public final class TrackUpdater {
     return track == null ? TrackFile.NOT_READY : currentValue.value();
   }
 
-  /** Returns whether this member can attract the VIP through its track file. */
+  /**
+   * Returns a readiness problem if the VIP must follow the leader but keepalived's track file
+   * cannot be written.
+   */
   public Readiness readiness() {
     return vipFollowsLeader && warning() != null
         ? Readiness.unavailable("the track file for keepalived cannot be written")

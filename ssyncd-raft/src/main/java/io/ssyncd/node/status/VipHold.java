@@ -11,9 +11,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class VipHold {
   /**
-   * How long a promoted leader may take to preempt the holder. keepalived needs 0.7 s with {@code
-   * advert_int 0.2}. With slower adverts or {@code nopreempt}, the end of the hold moves the VIP,
-   * and the new leader already has the highest priority by then.
+   * How long a newly promoted leader may take to preempt the current VIP holder. keepalived needs
+   * 0.7 s with {@code advert_int 0.2}. With slower advertisements or {@code nopreempt}, the VIP
+   * moves only when the former leader stops holding it. The new leader already has the highest
+   * priority by then.
    */
   static final Duration PREEMPTION_TIMEOUT = Duration.ofMillis(1500);
 
@@ -30,7 +31,8 @@ final class VipHold {
   private @Nullable Long promotedNanos;
 
   /**
-   * @param deadline {@code promotion.deadline}, after which a new leader takes the VIP regardless
+   * @param deadline the setting {@code promotion.deadline}, after which a new leader takes the VIP
+   *     even if it has not restored all sessions
    */
   VipHold(Duration deadline) {
     this.limit = deadline.plus(PREEMPTION_TIMEOUT);
@@ -53,9 +55,10 @@ final class VipHold {
   /**
    * Returns whether this former leader should keep the VIP until its successor takes over.
    *
-   * @param canServe false if clients fail here, which limits the hold to {@link
+   * @param canServe false if this host cannot serve clients, which limits the wait to {@link
    *     Readiness#MAX_DELAY}
-   * @param successorPromoted whether another member leads and has written its sinks
+   * @param successorPromoted whether another member is the leader and has restored the sessions to
+   *     its proxy and kernel
    */
   boolean shouldKeepVip(
       VipLocation vip, boolean canServe, boolean successorPromoted, long nowNanos) {

@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
  * result.
  */
 final class KeepalivedHealthProbe {
-  /** A receive queue of this size may have stopped growing because it is full. */
+  /**
+   * A VRRP socket with this many unread bytes may be full, so keepalived counts as hung even if the
+   * queue no longer grows.
+   */
   private static final long LONG_QUEUE_BYTES = 64 * 1024;
 
   private final VipWatch.Host host;

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Monitors whether this host holds the VIP, by polling periodically and immediately after each
- * keepalived notification. Polling runs on the watch thread.
+ * Monitors whether this host holds the VIP. A dedicated thread polls periodically, and also
+ * immediately after each keepalived notification.
  */
 public final class LocalVipMonitor implements AutoCloseable {
   /**
@@ -79,10 +79,10 @@ public final class LocalVipMonitor implements AutoCloseable {
   }
 
   /**
-   * Returns whether keepalived would give the VIP to this host if it led. Call it on the node's
-   * thread, several times a second.
+   * Returns whether keepalived would give the VIP to this host if this member became the leader.
+   * Must be called on the node's event loop thread, several times a second.
    *
-   * @param trackValue the value in the track file
+   * @param trackValue the value in keepalived's track file
    */
   public Readiness readiness(int trackValue) {
     String obstacle = obstacles == null ? null : obstacles.obstacle();

@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes a number for keepalived by rename, so that a reader never sees a partial file. */
+/**
+ * Writes a file that contains one number for keepalived. The file is replaced by an atomic rename,
+ * so that a reader never sees partial content.
+ */
 final class NumberFile {
   private static final Logger log = LoggerFactory.getLogger(NumberFile.class);
 

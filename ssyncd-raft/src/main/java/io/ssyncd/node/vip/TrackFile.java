@@ -71,8 +71,8 @@ public final class TrackFile {
   private volatile @Nullable Long writingSince;
 
   /**
-   * The value last written to the {@code .stoppedFile} file, which holds the track value for after
-   * the daemon exits.
+   * The value last written to the file with the suffix {@code .stopped}, which holds the track
+   * value that applies after the daemon exits.
    */
   private int stoppedFileValue = Integer.MAX_VALUE;
 
@@ -94,8 +94,8 @@ public final class TrackFile {
   }
 
   /**
-   * Returns the track value for a member that is not ready: FAULT with the strict gate, and 0
-   * otherwise.
+   * Returns the track value for a member that is not ready. With {@code promotion.gate = strict},
+   * the value puts keepalived into FAULT; otherwise the value is 0.
    */
   public static int notReadyValue(NodeConfig.Gate gate) {
     return gate == NodeConfig.Gate.STRICT ? KEEP_AWAY : NOT_READY;

@@ -16,20 +16,21 @@ final class VipRefusalDetector {
       "keepalived has dropped to priority 1 because a check that it tracks has failed";
 
   /**
-   * How long a host problem must last. This exceeds a reload of keepalived or the restart of its
-   * VRRP child.
+   * How long a stopped keepalived or a down interface must persist before it is reported. The delay
+   * is longer than a reload of keepalived or a restart of its VRRP child process.
    */
   static final Duration HOST_PROBLEM_DELAY = Duration.ofSeconds(1);
 
   /**
-   * How long a FAULT state or priority 1 must last. This exceeds the time keepalived needs to read
-   * the track file and repeat a one-second check.
+   * How long keepalived must stay in FAULT or at priority 1 before the problem is reported. The
+   * delay is longer than keepalived needs to read the track file and repeat a one-second check.
    */
   static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
 
   /**
-   * How long an observed priority of 1 is remembered. With a base priority of 51 or less, the track
-   * value -50 itself yields priority 1 and hides whether the failed check has recovered.
+   * How long an observed VRRP priority of 1 is remembered. ssyncd reacts to that priority by
+   * writing -50 to the track file. With a base priority of 51 or less, that value itself yields
+   * priority 1, which hides whether keepalived's failed check has recovered.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 

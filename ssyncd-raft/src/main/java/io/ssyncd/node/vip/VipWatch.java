@@ -38,7 +38,7 @@ public final class VipWatch {
   /** Provides the host's network state, so that tests can replace it. */
   @FunctionalInterface
   public interface Host {
-    /** Whether the address is on one of this host's interfaces. */
+    /** Returns whether the address is assigned to one of this host's network interfaces. */
     boolean has(InetAddress address) throws SocketException;
 
     /**
@@ -49,7 +49,10 @@ public final class VipWatch {
       return OptionalLong.of(0);
     }
 
-    /** Returns an interface on the address's subnet if all such interfaces are down. */
+    /**
+     * Returns the name of an interface on the address's subnet if all interfaces on that subnet are
+     * down, and empty otherwise.
+     */
     default Optional<String> downInterface(InetAddress address) throws SocketException {
       return Optional.empty();
     }
@@ -95,8 +98,8 @@ public final class VipWatch {
   }
 
   /**
-   * Returns whether keepalived reported MASTER within that time. It may have held the VIP too
-   * briefly for a poll to see it, and still have drawn the clients here with its gratuitous ARP.
+   * Returns whether keepalived reported MASTER within the given time. This host may have held the
+   * VIP too briefly for a poll to notice, and still have attracted clients with its gratuitous ARP.
    */
   public boolean becameMasterWithin(Duration time) {
     return states != null && states.becameMasterWithin(time);
@@ -141,7 +144,8 @@ public final class VipWatch {
       location = now ? Location.HERE : Location.ELSEWHERE;
       warning = null;
     } catch (SocketException e) {
-      // Keep the last known location, because stopping ingest on a read error would lose sessions.
+      // Keep the last known VIP location. Otherwise a read error would stop this member from
+      // replicating its new sessions.
       if (warning == null) {
         log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
       }

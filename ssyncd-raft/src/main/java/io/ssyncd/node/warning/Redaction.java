@@ -6,7 +6,10 @@ import java.util.Map;
 
 /** Keeps client data out of the status page and the support archive. */
 public final class Redaction {
-  /** Marks the rest of a line as private. Logs outlive releases, so this must never change. */
+  /**
+   * Marks the rest of a log line as private. The marker must never change, because later releases
+   * must still redact logs that this release wrote.
+   */
   private static final String MARKER = "[private] ";
 
   private Redaction() {}
@@ -26,8 +29,8 @@ public final class Redaction {
   }
 
   /**
-   * Returns what may be shown without a password. No part of a private text is kept: it is replaced
-   * with the catalogue's title.
+   * Returns the version of a warning that may be shown without a password. The text of a private
+   * warning is replaced entirely with the generic title from {@link WarningCatalogue}.
    */
   public static Warning forPublic(Warning warning) {
     WarningCatalogue entry = WarningCatalogue.find(warning.code()).orElse(null);
@@ -43,7 +46,8 @@ public final class Redaction {
     }
     String title = entry == null ? "A plug-in reports a problem" : entry.title();
     Map<String, String> shown = new LinkedHashMap<>(fields);
-    // The subject "cluster" adds nothing to a title, so only the fields keep it.
+    // The subject "cluster" would add nothing to the displayed title, so that subject is kept only
+    // in the structured fields.
     shown.remove(WarningField.SUBJECT.key(), "cluster");
     String where = shown.isEmpty() ? "" : " (" + String.join(", ", shown.values()) + ")";
     return new Warning(

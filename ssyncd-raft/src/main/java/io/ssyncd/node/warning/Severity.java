@@ -8,7 +8,10 @@ public enum Severity {
   NOTICE,
   /** The warning makes {@code ssyncdctl status} exit with at least 1. */
   DEGRADED,
-  /** This member replicates nothing. The exit code is at least 1, and 2 without a quorum. */
+  /**
+   * The warning means that this member replicates nothing. {@code ssyncdctl status} exits with at
+   * least 1, and with 2 if there is no quorum.
+   */
   CRITICAL;
 
   /** Returns the name in JSON and metrics. */

@@ -1360,12 +1360,13 @@ public enum WarningCatalogue {
   /**
    * Declares a warning.
    *
-   * @param title a sentence without a full stop, which replaces a private text on the status page
+   * @param title a short sentence without a full stop; the status page shows it instead of a
+   *     private warning's text
    * @param advice one line of at most 75 columns, printed below the warning
    * @param meaning the manual's explanation, in Markdown
    * @param remedy the manual's full advice, in Markdown
-   * @param fields its fields other than {@code member} and {@code subject}, which any warning may
-   *     have
+   * @param fields the warning's structured fields, apart from {@code member} and {@code subject},
+   *     which any warning may have
    */
   WarningCatalogue(
       WarningTopic topic,
@@ -1386,7 +1387,10 @@ public enum WarningCatalogue {
     this.fields = List.of(fields);
   }
 
-  /** Returns the entry of a code, or nothing for a code of a plug-in or a later release. */
+  /**
+   * Returns the catalogue entry for a warning code, or empty if the code comes from a plug-in or a
+   * later release.
+   */
   public static Optional<WarningCatalogue> find(String code) {
     return Optional.ofNullable(BY_CODE.get(code));
   }
@@ -1404,9 +1408,11 @@ public enum WarningCatalogue {
   }
 
   /**
-   * Creates a warning, as in {@code LAG.with(text, WarningField.MEMBER.is(name))}.
+   * Creates a warning with this entry's code, as in {@code LAG.with(text,
+   * WarningField.MEMBER.withValue(name))}.
    *
-   * @param text the event and its effect; it must contain no client data if the entry is public
+   * @param text the event and its effect; the text must contain no client data if the status page
+   *     may show this warning
    */
   public Warning with(String text, WarningField.Value... values) {
     Map<String, String> all = new HashMap<>();
@@ -1422,8 +1428,9 @@ public enum WarningCatalogue {
   }
 
   /**
-   * Returns one line of advice. Any field may be absent, because 1.0.0 daemons send none. The
-   * status page shows the advice, so it must not quote a private text or field.
+   * Returns one line of advice for the warning. Any of the warning's fields may be absent, because
+   * ssyncd 1.0.0 sends none. The advice must not quote a private text or field, because the status
+   * page shows the advice.
    */
   public String advice(Warning warning) {
     return advice;

@@ -5,7 +5,10 @@ import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The structured fields of warnings. Their keys are a contract with scripts. */
+/**
+ * The structured fields of warnings. Their keys must not change, because users' scripts depend on
+ * them.
+ */
 public enum WarningField {
   MEMBER(
       "member",

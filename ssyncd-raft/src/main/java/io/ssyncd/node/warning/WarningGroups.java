@@ -39,9 +39,9 @@ public final class WarningGroups {
   private WarningGroups() {}
 
   /**
-   * Partitions the warnings into groups. Each group lists its causes, which share a code and
-   * advice, and then their effects. The advice of the first warning applies to the whole group.
-   * Groups are in the order of their causes.
+   * Groups warnings by root cause. Each group starts with root causes that have the same code and
+   * advice, followed by the warnings that result from them. The advice of a group's first warning
+   * applies to the whole group. Groups are ordered as their root causes are in the input.
    */
   public static List<List<Warning>> groupByCause(List<Warning> warnings) {
     Map<List<String>, List<Warning>> groups = new LinkedHashMap<>();
@@ -69,8 +69,8 @@ public final class WarningGroups {
   }
 
   /**
-   * Returns the warning that causes {@code effect}, or null. If several could, prefers a warning
-   * that prevents writes, and otherwise takes the first.
+   * Returns the warning that causes {@code effect}, or null if there is none. Among several
+   * candidates, the first one that prevents writes to Pound or the kernel is preferred.
    */
   private static @Nullable Warning causeOf(Warning effect, List<Warning> all) {
     WarningCatalogue entry = WarningCatalogue.find(effect.code()).orElse(null);

@@ -10,17 +10,20 @@ import io.ssyncd.session.Feed;
 public final class WarningSubjects {
   private WarningSubjects() {}
 
-  /** Returns {@code http FARM} for a farm, and the kind's name for the kernel's tables or maps. */
+  /**
+   * Returns the subject of a warning about replicated records: {@code http FARM} for a Pound farm,
+   * and otherwise the name of the record kind, such as {@code nft}.
+   */
   public static String of(Feed feed) {
     return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
   }
 
-  /** Returns the subject of a file set. */
+  /** Returns the value of the {@code subject} field for a warning about the named file set. */
   public static String ofFileSet(String name) {
     return "files " + name;
   }
 
-  /** Returns the subject of a dataset. */
+  /** Returns the value of the {@code subject} field for a warning about the named dataset. */
   public static String ofDataset(String name) {
     return "dataset " + name;
   }

@@ -25,8 +25,8 @@ public final class PackedMap {
   private long bytes;
 
   /**
-   * Incremented for each view. A segment from an earlier generation may be shared with a view, so
-   * it must be copied before a write.
+   * Incremented whenever a copy-on-write view is created. A segment with an earlier generation may
+   * be shared with a view, so that segment must be copied before a write.
    */
   private final AtomicLong viewGeneration = new AtomicLong();
 

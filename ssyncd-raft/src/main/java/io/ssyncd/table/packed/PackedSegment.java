@@ -40,7 +40,7 @@ final class PackedSegment {
     return segment;
   }
 
-  /** Adds one sixth, so that not every insert reallocates the segment. */
+  /** Adds one sixth to the needed size, so that not every insert reallocates the segment. */
   private static int withSpareCapacity(int needed) {
     return needed + needed / 6;
   }

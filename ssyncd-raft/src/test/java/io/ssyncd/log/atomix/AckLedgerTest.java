@@ -29,8 +29,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Trap 8: a member whose log is shorter than what it acknowledged takes part as if nothing had
- * happened; two of three of them drop what was committed.
+ * Tests that a member detects a log that is shorter than the last index it acknowledged. Plain
+ * Atomix lets such a member take part, so two damaged members out of three can lose committed
+ * entries.
  */
 @Tag("long")
 class AckLedgerTest {
@@ -87,7 +88,7 @@ class AckLedgerTest {
     long end;
     try (StandaloneRaftServer c = open()) {
       assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
-      // Written, not synced: nothing was answered.
+      // These ten entries are written but not synced, so they do not count as acknowledged.
       assertThat(c.append("A", 2, 100, 2, entries(2, 10)).lastLogIndex()).isEqualTo(110);
       assertThat(c.ledgers.acks().index()).isEqualTo(100);
       end = new java.io.File(directory.toFile(), "ssyncd-1.log").length();
@@ -97,7 +98,8 @@ class AckLedgerTest {
     flip("ssyncd-1.log", 64 + 104 * entryBytes + 12);
     try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(104);
-      // Entries behind the torn one are whole, and of the same size as those written over it.
+      // The entries after the torn one are intact and as large as the new entry, so they could be
+      // mistaken for its successors.
       assertAppendedAndSynced(c, c.append("A", 2, 104, 2, entries(2, 1)), 105);
     }
     try (StandaloneRaftServer c = open()) {
@@ -113,7 +115,10 @@ class AckLedgerTest {
     }
   }
 
-  /** A shorter history over a longer one: the old one's end must not come back. */
+  /**
+   * When a shorter log suffix overwrites a longer one, the rest of the old suffix must stay
+   * deleted.
+   */
   @Test
   void truncatedEntriesDoNotReappearAfterRestart() throws Exception {
     try (StandaloneRaftServer c = open()) {
@@ -132,7 +137,7 @@ class AckLedgerTest {
       assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
       assertThat(c.ledgers.acks().index()).isEqualTo(10);
       c.append("B", 3, 5, 2, entries(3, 1));
-      // Not synced yet, but cut already.
+      // The log is already truncated to index 5, but the new entry is not synced yet.
       assertThat(c.ledgers.acks().index()).isEqualTo(5);
       c.syncer.whenSynced().get(5, TimeUnit.SECONDS);
       assertThat(c.ledgers.acks().index()).isEqualTo(6);
@@ -141,7 +146,7 @@ class AckLedgerTest {
     open().close();
   }
 
-  /** A member that follows from a snapshot on begins its log there. */
+  /** A follower that receives a snapshot restarts its log after the snapshot's index. */
   @Test
   void aLogMayBeginAfterASnapshot() throws Exception {
     try (StandaloneRaftServer c = open()) {
@@ -157,7 +162,10 @@ class AckLedgerTest {
     }
   }
 
-  /** Its files are deleted before the new one is on the disk. */
+  /**
+   * A log reset deletes the old segments before the new segment is synced, so a power loss can
+   * leave an empty log.
+   */
   @Test
   void startsFromSnapshotAfterPowerLossDuringLogReset() throws Exception {
     try (StandaloneRaftServer c = open()) {
@@ -170,7 +178,8 @@ class AckLedgerTest {
     try (StandaloneRaftServer c = open()) {
       assertThat(c.context.getLogWriter().getLastIndex()).isZero();
       assertThat(c.context.getSnapshotStore().getCurrentSnapshot().index()).isEqualTo(5_000);
-      // And leads nobody, nor helps anybody to lead, who lacks what it was sent.
+      // The member must not stand for election, nor vote for a candidate whose log ends before the
+      // snapshot (Raft paper, section 5.4.1).
       ElectionEligibility standing =
           new ElectionEligibility(
               c.context,
@@ -193,8 +202,8 @@ class AckLedgerTest {
   }
 
   /**
-   * The disk writes parts of a file in any order: the new entry is there, and of the end behind it
-   * nothing, so that old entries follow it, of an older term, as the ones after it.
+   * A disk writes pages in any order. Here the new entry reaches the disk but the end marker after
+   * it does not, so truncated entries of an older term seem to follow the new entry.
    */
   @Test
   void truncatedEntriesDoNotReappearAfterPowerLoss() throws Exception {
@@ -216,7 +225,9 @@ class AckLedgerTest {
     }
   }
 
-  /** A snapshot has replaced files, and the disk has dropped the second one only. */
+  /**
+   * Compaction deleted two log segments, but only the deletion of the second one reached the disk.
+   */
   @Test
   void deletesCompactedSegmentThatReappears() throws Exception {
     Path first = directory.resolve("ssyncd-1.log");
@@ -250,7 +261,8 @@ class AckLedgerTest {
       Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(5, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
-      // The log begins at 6 on both.
+      // A previous term of 0 means that the leader's log starts at index 6, right after the
+      // snapshot.
       assertAppendedAndSynced(c, c.append("A", 2, 5, 0, entries(2, 10)), 15);
       assertAppendedAndSynced(c, c.append("A", 2, 15, 2, entries(2, 1), 12), 16);
       assertAppendedAndSynced(c, c.append("B", 3, 7, 0, entries(2, 1)), 16);
@@ -270,7 +282,7 @@ class AckLedgerTest {
       assertAppendedAndSynced(
           c, c.append("A", 2, 30L * perRound, 2, entries(2, 1)), 30L * perRound + 1);
       assertThat(directory.resolve("ssyncd-2.log")).exists();
-      // Cuts away the newest file.
+      // This conflicting entry truncates the log, which deletes the newest segment.
       assertAppendedAndSynced(c, c.append("B", 3, 100, 2, entries(3, 1)), 101);
       assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();
     }

@@ -52,7 +52,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** What Atomix does wrong by itself, one test a trap: each fails without its guard. */
+/** Tests the workarounds for known Atomix defects. Each test fails if its workaround is removed. */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("long")
 class AtomixGuardsTest {
@@ -68,7 +68,10 @@ class AtomixGuardsTest {
         log -> ((AtomixLog) log).abort());
   }
 
-  /** A network client finds out by time-outs of 5 s that the member it asks hangs. */
+  /**
+   * Atomix's own network client needs 5 s timeouts to detect that the member it contacts is
+   * unresponsive.
+   */
   @Test
   void proposalFailsOverFromUnresponsiveLeader() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
@@ -76,9 +79,10 @@ class AtomixGuardsTest {
       Node survivor = cluster.followers().get(0);
       survivor.propose("before");
       network.isolate(old.name(), cluster.names());
-      // Within the time of one proposal: in flight with the old leader, then with the new one.
+      // Within one proposal timeout, the entry is sent to the isolated leader and then resent to
+      // the new leader.
       assertThat(survivor.propose("after").outcome()).isEqualTo(Outcome.APPLIED);
-      // Acknowledged by the new leader, which may be ahead of this member.
+      // The new leader may acknowledge the entry before this follower has applied it.
       await()
           .atMost(LogCluster.TIMEOUT)
           .untilAsserted(
@@ -118,7 +122,8 @@ class AtomixGuardsTest {
   }
 
   /**
-   * Atomix keeps the part that was written, drops the log before it, and sends it to the others.
+   * Plain Atomix keeps a partly written snapshot, compacts the log up to it, and sends it to other
+   * members.
    */
   @Test
   void snapshotWriteFailureHaltsMemberWithoutDataLoss() throws Exception {
@@ -145,7 +150,7 @@ class AtomixGuardsTest {
     }
   }
 
-  /** Atomix logs the exception and goes on with whatever the table holds. */
+  /** Plain Atomix only logs a failure to read a snapshot, and continues with incomplete state. */
   @Test
   void unreadableSnapshotHaltsMember() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
@@ -166,7 +171,10 @@ class AtomixGuardsTest {
     }
   }
 
-  /** Atomix answers the proposer with an error and counts the entry as applied. */
+  /**
+   * When the state machine throws, plain Atomix returns an error to the proposer and counts the
+   * entry as applied.
+   */
   @Test
   void applyFailureHaltsMember() throws Exception {
     try (LogCluster cluster = cluster(3)) {
@@ -216,7 +224,7 @@ class AtomixGuardsTest {
         byte[] garbage = new byte[random.nextInt(5000)];
         random.nextBytes(garbage);
         if (i % 3 == 0 && garbage.length > 4) {
-          // A length of two gigabytes.
+          // Makes the length prefix claim about two gigabytes.
           garbage[0] = 0x7f;
         }
         try {
@@ -235,7 +243,9 @@ class AtomixGuardsTest {
     }
   }
 
-  /** With Atomix' start() such a member never finishes starting. */
+  /**
+   * With Atomix's own start method, a member with a different cluster name never finishes starting.
+   */
   @Test
   void memberOfAnotherClusterStartsWithoutDisruptingThisOne() throws Exception {
     try (LogCluster cluster = cluster(3)) {
@@ -257,7 +267,7 @@ class AtomixGuardsTest {
       } finally {
         stranger.abort();
       }
-      // The same member of the right cluster is welcome.
+      // With the correct cluster name, m3 is accepted.
       cluster.start("m3");
       cluster.awaitConvergence();
     }
@@ -324,7 +334,8 @@ class AtomixGuardsTest {
       network.isolate(cut.name(), cluster.names());
       assertThatThrownBy(() -> cut.propose("lost"))
           .hasCauseInstanceOf(LogUnavailableException.class);
-      // The others go on meanwhile, and their log's time expires the session.
+      // The other members keep committing, and the advancing log timestamps expire the isolated
+      // member's client session.
       cluster.leader().propose("meanwhile");
       network.heal();
       await().atMost(LogCluster.TIMEOUT).until(() -> cut.log().status().quorum());
@@ -359,7 +370,8 @@ class AtomixGuardsTest {
       cluster.leader().propose("after");
       await().atMost(LogCluster.TIMEOUT).until(doubtful::isDone);
       cluster.awaitConvergence();
-      // Whether it was committed late or not, it is at one place on all and was said truly.
+      // The isolated leader's proposal may or may not be committed. If the proposal succeeded, its
+      // entry must be in the log.
       List<String> entries = next.machine().entries();
       assertThat(entries).contains("before", "of the new one", "after");
       if (!doubtful.isCompletedExceptionally()) {
@@ -368,7 +380,10 @@ class AtomixGuardsTest {
     }
   }
 
-  /** They would wait for a leader for ever: see {@link LivenessWatchdog}. */
+  /**
+   * Without {@link LivenessWatchdog}, members that all have unapplied entries would wait for a
+   * leader forever.
+   */
   @Tag("long")
   @Test
   void electsLeaderEvenIfAllMembersHaveUnappliedEntries() throws Exception {
@@ -401,7 +416,9 @@ class AtomixGuardsTest {
     }
   }
 
-  /** A leader of a high term that says: index 20 is committed, and dies. */
+  /**
+   * Sends a heartbeat from a fake leader with a high term, announcing that index 20 is committed.
+   */
   private static AppendResponse sendAppendFromFakeLeader(Transport fakeLeader, String member)
       throws Exception {
     AppendRequest request =

@@ -7,7 +7,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** The contract, kept by the adapter for Atomix. */
+/** Runs the replicated log contract tests against the Atomix implementation. */
 @Execution(ExecutionMode.CONCURRENT)
 public class AtomixLogTest extends ReplicatedLogContract {
   public static final AtomixTuning SMALL =

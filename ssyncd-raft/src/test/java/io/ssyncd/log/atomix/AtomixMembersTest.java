@@ -32,7 +32,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** The contract of changing members, kept by the adapter for Atomix, and its own traps. */
+/**
+ * Runs the membership contract tests against the Atomix implementation, and tests Atomix-specific
+ * membership faults.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("long")
 class AtomixMembersTest extends MembersContract {
@@ -51,8 +54,8 @@ class AtomixMembersTest extends MembersContract {
   }
 
   /**
-   * What it acknowledged and forgot must not be lost with it: the two that lack an entry may not
-   * elect each other.
+   * A wiped member has lost entries that it acknowledged. Its vote must not elect a member that
+   * also lacks those entries (Raft paper, section 5.4.1).
    */
   @Tag("long")
   @Test
@@ -102,7 +105,7 @@ class AtomixMembersTest extends MembersContract {
     }
   }
 
-  /** Whoever has the cluster's name only is not heard, from wherever it comes. */
+  /** A process that knows the cluster name but was never added as a member is rejected. */
   @Test
   void knowingClusterNameDoesNotMakeOutsiderAVoter() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
@@ -148,7 +151,8 @@ class AtomixMembersTest extends MembersContract {
       all.forEach(cluster::kill);
       cluster.start("m1");
       Node second = cluster.start("m2");
-      // Two of four are no majority, though they were one of the three in their files.
+      // Two members are no quorum of the current four, although they would be a quorum of the three
+      // in their static configuration.
       assertThatThrownBy(() -> second.propose("one"))
           .hasCauseInstanceOf(LogUnavailableException.class);
       cluster.start(newcomer);
@@ -159,7 +163,10 @@ class AtomixMembersTest extends MembersContract {
     }
   }
 
-  /** A leader tells of a change and dies before it is in another log: the next one knows better. */
+  /**
+   * A leader announces a membership change and crashes before replicating it. The next leader's
+   * membership must replace the announced one.
+   */
   @Test
   void rollsBackMembershipChangeUnknownToNewLeader() throws Exception {
     try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {

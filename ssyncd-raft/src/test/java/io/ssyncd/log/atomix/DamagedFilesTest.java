@@ -28,9 +28,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Trap 8, file by file: whatever becomes of a file while the member is down, it either starts with
- * everything it had, or refuses with that file's name and the way out. Atomix takes an empty or
- * shorter log for the truth, or fails with an exception that names nothing.
+ * Damages each file of a stopped member in turn. The member must either start with all its entries,
+ * or refuse to start with a message that names the file and the fix. Plain Atomix accepts an empty
+ * or truncated log, or throws an exception that names no file.
  */
 @Tag("long")
 class DamagedFilesTest {
@@ -40,7 +40,7 @@ class DamagedFilesTest {
   private Path pristine;
   private LogConfig config;
 
-  /** A member alone, with a snapshot and entries after it. */
+  /** Creates the data directory of a single member, with a snapshot and later log entries. */
   @BeforeEach
   void fill() throws Exception {
     LogConfig shape = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
@@ -70,7 +70,7 @@ class DamagedFilesTest {
         where,
         config.cluster(),
         config.members(),
-        Duration.ofMillis(100), // nobody else is waited for
+        Duration.ofMillis(100), // Short timeouts are safe because the cluster has only one member.
         Duration.ofMillis(20),
         Durability.FSYNC);
   }
@@ -107,7 +107,10 @@ class DamagedFilesTest {
     return copy;
   }
 
-  /** True if it refused. */
+  /**
+   * Starts a member on the directory. Returns true if the start is refused, or false if all entries
+   * are recovered.
+   */
   private boolean isStartRefused(Path where, String file) throws Exception {
     RecordingMachine machine = new RecordingMachine();
     RecordingListener listener = new RecordingListener();
@@ -121,7 +124,8 @@ class DamagedFilesTest {
       return false;
     } catch (LogRefusedException e) {
       assertThat(e.getMessage()).contains(where.toString()).contains("mv " + where);
-      // One whose mark of completeness was hit is dropped as never finished, and then missed.
+      // A snapshot with a damaged completion marker is discarded as unfinished, so the error
+      // reports a missing snapshot instead of a file name.
       String named = file.endsWith(".snapshot") ? "snapshot" : file;
       if (!file.endsWith(".log")) {
         assertThat(e.getMessage()).contains(named);
@@ -152,7 +156,7 @@ class DamagedFilesTest {
         Path target = where.resolve(file);
         Files.write(target, damage.to(Files.readAllBytes(target), random));
         boolean refused = isStartRefused(where, file);
-        // A cut may take away nothing but unused bytes.
+        // Truncation may be harmless, because it may remove only unused bytes.
         assertThat(refused || damage == whole.get(1) || !file.matches("votes|.*meta"))
             .as("seed %d, %s, damage %d", seed, file, whole.indexOf(damage))
             .isTrue();
@@ -183,7 +187,8 @@ class DamagedFilesTest {
   void refusesToStartWhenRequiredFileIsMissing() throws Exception {
     int number = 0;
     for (String file : names(pristine)) {
-      // The ledgers know what .meta said, the log and its snapshot who the members are.
+      // Skip recoverable files: the vote and acknowledgement ledgers duplicate the .meta file, and
+      // the log and snapshot contain the membership.
       if (file.endsWith(".lock") || file.matches(".*meta|.*conf|configuration|members")) {
         continue;
       }
@@ -193,7 +198,10 @@ class DamagedFilesTest {
     }
   }
 
-  /** Any bit of a name, an address, a type: none of them shows in the shape of the file. */
+  /**
+   * A flipped bit in a member's name, address or type leaves the file well-formed, so only a
+   * checksum detects it.
+   */
   @Test
   void repairsCorruptMembershipFileFromChecksummedCopy() throws Exception {
     byte[] right = Files.readAllBytes(pristine.resolve("ssyncd.conf"));
@@ -218,7 +226,7 @@ class DamagedFilesTest {
     assertThat(where.resolve("configuration")).hasBinaryContent(copy);
   }
 
-  /** It was an exception that said neither what to do nor that the start was refused. */
+  /** Regression test: the exception neither said that the start was refused nor suggested a fix. */
   @Test
   void reportsUnwritableMembershipCopy() throws Exception {
     Path where = copy(0);
@@ -237,7 +245,10 @@ class DamagedFilesTest {
     assertThat(isStartRefused(where, "ssyncd.conf")).isTrue();
   }
 
-  /** The log still begins where it began: what the snapshot held is there as well. */
+  /**
+   * The log was never compacted, so it still contains every entry that the damaged snapshot
+   * covered.
+   */
   @Test
   void ignoresDamagedSnapshotIfLogHasAllEntries() throws Exception {
     Path where = directory.resolve("short");
@@ -256,14 +267,15 @@ class DamagedFilesTest {
     content[300] ^= 1;
     Files.write(snapshot, content);
     assertThat(isStartRefused(where, snapshots.get(0))).isFalse();
-    if (Files.exists(snapshot)) { // the member has taken another of that index by now
+    // The member has already written a new snapshot with the same index.
+    if (Files.exists(snapshot)) {
       assertThat(Files.readAllBytes(snapshot)).isNotEqualTo(content);
     } else {
       assertThat(where.resolve(snapshots.get(0) + ".damaged")).hasBinaryContent(content);
     }
   }
 
-  /** A file that was made when the power went, and nothing in it. */
+  /** A power loss just after a log segment is created leaves a file that contains only zeros. */
   @Test
   void deletesEmptyNewSegment() throws Exception {
     Path where = copy(0);

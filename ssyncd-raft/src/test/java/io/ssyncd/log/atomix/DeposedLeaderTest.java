@@ -17,8 +17,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * A leader that was cut off, or stood still, hears of its successor. The first that comes is no
- * entry: the successor says who the members are, or sends a snapshot.
+ * Tests that a stale leader steps down when the first message from the new leader is a configure or
+ * snapshot request instead of an append request (Raft paper, section 5.1).
  */
 class DeposedLeaderTest {
   @TempDir Path directory;

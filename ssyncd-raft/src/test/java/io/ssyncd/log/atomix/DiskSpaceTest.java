@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Trap 7: a leader whose disk is full hangs and keeps its leadership. On a real, small disk. */
+/**
+ * Tests full disks on a small tmpfs. With plain Atomix, a leader whose disk is full hangs and keeps
+ * its leadership.
+ */
 @Tag("long")
 class DiskSpaceTest {
   private static final int MIB = 1024 * 1024;
@@ -67,7 +70,7 @@ class DiskSpaceTest {
         log -> ((AtomixLog) log).abort());
   }
 
-  /** Leaves so much. */
+  /** Fills the disk until only the given number of MiB is free, and returns the filler file. */
   private Path fillTo(int mebibytes) throws IOException {
     Path filler = small.resolve("filler");
     try (RandomAccessFile file = new RandomAccessFile(filler.toFile(), "rw")) {
@@ -120,7 +123,7 @@ class DiskSpaceTest {
     }
   }
 
-  /** Atomix writes through a mapping of a file with holes: without space that is a SIGBUS. */
+  /** Atomix writes to memory-mapped sparse files, which raises SIGBUS when the disk is full. */
   @Test
   void suddenlyFullDiskHaltsMemberWithoutCrashingJvm() throws Exception {
     try (LogCluster cluster = cluster(0).startAll()) {

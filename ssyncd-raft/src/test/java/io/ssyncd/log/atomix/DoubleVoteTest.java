@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Trap 1: Atomix forgets its vote when it hears of a leader, and gives another in that term. */
+/**
+ * Tests that a member votes at most once per term (Raft paper, section 5.2). Plain Atomix forgets
+ * its vote when it learns of a leader, and can vote again in the same term.
+ */
 @Tag("long")
 class DoubleVoteTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
@@ -26,7 +29,7 @@ class DoubleVoteTest {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       assertThat(c.grantsVote("A", 5)).isTrue();
       c.heartbeat("A", 5);
-      // What the follower's timer does when the leader is silent.
+      // Clear the known leader, as the follower's election timer does when heartbeats stop.
       new ServerThread(c.context)
           .runAndWait(() -> c.context.setLeader(null), Duration.ofSeconds(10));
       assertThat(c.grantsVote("B", 5)).isFalse();
@@ -48,7 +51,7 @@ class DoubleVoteTest {
     }
   }
 
-  /** Whatever becomes of the file in which Atomix keeps term and vote. */
+  /** A vote must survive the loss of the file in which Atomix stores its term and vote. */
   @Test
   void doesNotVoteTwiceInTermAfterAtomixMetaFileIsDeleted() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
@@ -88,7 +91,7 @@ class DoubleVoteTest {
     }
   }
 
-  /** A vote that cannot be written is not given. */
+  /** A vote must be on disk before it is granted (Raft paper, Figure 2). */
   @Test
   void doesNotGrantVoteThatCannotBePersisted() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {

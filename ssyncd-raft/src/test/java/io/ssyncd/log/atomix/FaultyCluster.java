@@ -33,8 +33,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Members of one log in this JVM, with real tables, real files and real connections, whose network
- * and disks are bent. Whatever they do is told to the {@link LogOracle}. Used by one thread.
+ * A cluster in this JVM with real state machines, files and connections, into which a test injects
+ * network and disk faults. Everything the members do is reported to the {@link LogOracle}. Not
+ * thread-safe.
  */
 final class FaultyCluster implements AutoCloseable {
   private static final AtomixTuning TUNING =
@@ -57,7 +58,7 @@ final class FaultyCluster implements AutoCloseable {
   private final SortedMap<String, LogConfig.MemberAddress> addresses = new TreeMap<>();
   private final Map<String, RunningMember> running = new TreeMap<>();
 
-  /** A member that is up. */
+  /** A running cluster member, with its log and simulated disk. */
   record RunningMember(String name, Incarnation life, AtomixLog log, PowerLossDisk disk) {
     boolean leads() {
       LogStatus status = log.status();
@@ -84,7 +85,7 @@ final class FaultyCluster implements AutoCloseable {
     return List.copyOf(running.values());
   }
 
-  /** The member of this name; null if it is down. */
+  /** Returns the named member, or null if it is not running. */
   @Nullable RunningMember running(String name) {
     return running.get(name);
   }
@@ -93,7 +94,7 @@ final class FaultyCluster implements AutoCloseable {
     return running.size() == addresses.size();
   }
 
-  /** The member that has answers of a majority; null if there is none just now. */
+  /** Returns the leader that currently has a quorum, or null if there is none. */
   @Nullable RunningMember leader() {
     return running.values().stream().filter(RunningMember::leads).findFirst().orElse(null);
   }
@@ -121,7 +122,7 @@ final class FaultyCluster implements AutoCloseable {
     }
   }
 
-  /** As {@code kill -9} would. */
+  /** Stops the member abruptly, as {@code kill -9} would. */
   void kill(RunningMember member) {
     oracle.onMemberStopped(member.life);
     network.off(member.name);
@@ -138,8 +139,8 @@ final class FaultyCluster implements AutoCloseable {
   }
 
   /**
-   * What was not synced is gone, or as much of it as chance wants; false if that is not known: then
-   * nothing has happened.
+   * Kills the member and discards a random part of its unsynced writes. Returns false and leaves
+   * the member running if its disk was not tracking syncs.
    */
   boolean losePower(RunningMember member, long chance) throws IOException {
     network.off(member.name);
@@ -155,14 +156,15 @@ final class FaultyCluster implements AutoCloseable {
   }
 
   /**
-   * Takes everything from a member that is down; it may vote again in terms that it has voted in.
+   * Deletes the data directory of a stopped member. The oracle then allows the member to vote again
+   * in terms in which it already voted.
    */
   void wipe(String name) throws IOException {
     oracle.forgetVotes(name);
     PowerLossDisk.delete(home(name));
   }
 
-  /** The term of a member's last vote. */
+  /** Returns the term of the last vote that the member stored on disk. */
   long lastVoteTerm(String name) {
     try (VoteLedger ledger = VoteLedger.open(home(name))) {
       return ledger.term();
@@ -181,7 +183,10 @@ final class FaultyCluster implements AutoCloseable {
     }
   }
 
-  /** Tells the oracle what the members show. */
+  /**
+   * Reports each running member's indexes, term and vote to the oracle, which checks the Raft
+   * invariants.
+   */
   void reportStatusToOracle() {
     for (RunningMember member : running.values()) {
       LogStatus status = member.log.status();
@@ -190,7 +195,10 @@ final class FaultyCluster implements AutoCloseable {
     }
   }
 
-  /** Proposes, and tells the oracle if it is acknowledged; {@code then} hears of it as well. */
+  /**
+   * Proposes an entry. If the entry is acknowledged, reports it to the oracle and then calls {@code
+   * then}.
+   */
   void propose(RunningMember member, byte[] bytes, Consumer<Committed> then) {
     inFlight.incrementAndGet();
     var unused =
@@ -232,7 +240,7 @@ final class FaultyCluster implements AutoCloseable {
     }
   }
 
-  /** Everything that can be seen, for people. */
+  /** Returns one line of status per member, for failure messages. */
   List<String> describeMembers() {
     List<String> lines = new ArrayList<>();
     for (String name : names()) {
@@ -265,7 +273,10 @@ final class FaultyCluster implements AutoCloseable {
     running.clear();
   }
 
-  /** A real table that tells what it does. */
+  /**
+   * Wraps a real {@link SessionTable} and reports each applied entry and loaded snapshot to the
+   * oracle.
+   */
   private final class ObservedStateMachine implements StateMachine {
     private final SessionTable table = new SessionTable();
     private final Incarnation life;

@@ -6,7 +6,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** A network that a test cuts, slows and heals; what is cut swallows messages, connections stay. */
+/**
+ * A network in which a test partitions and delays messages. A partition drops messages silently and
+ * leaves connections open.
+ */
 final class FaultyNetwork implements PartitionFilter {
   private final Set<String> cut = ConcurrentHashMap.newKeySet();
   private final Set<String> off = ConcurrentHashMap.newKeySet();
@@ -36,18 +39,24 @@ final class FaultyNetwork implements PartitionFilter {
     }
   }
 
-  /** Delays each message on this way by up to so long: later ones overtake it. */
+  /**
+   * Delays each message in one direction by a random time up to the given limit, so messages can be
+   * reordered.
+   */
   void slow(String from, String to, int mostMillis) {
     slow.put(from + ">" + to, mostMillis);
   }
 
-  /** Cuts and delays are over. */
+  /** Removes all partitions and delays. */
   void heal() {
     cut.clear();
     slow.clear();
   }
 
-  /** Nothing leaves or reaches a member until it is {@link #on}, whatever is healed. */
+  /**
+   * Drops all messages to and from the member until {@link #on} is called. {@link #heal} does not
+   * undo this.
+   */
   void off(String member) {
     off.add(member);
   }

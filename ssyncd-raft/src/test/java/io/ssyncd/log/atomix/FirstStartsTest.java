@@ -19,8 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Clusters of two and three that are formed while messages are lost and late. Without {@link
- * CommitCheck} one in ten never commits anything, and its members answer each other all the same.
+ * Bootstraps clusters of two and three members while messages are lost or delayed. Without {@link
+ * CommitCheck}, one cluster in ten never commits an entry although its members can reach each
+ * other.
  */
 @Tag("long")
 class FirstStartsTest {
@@ -47,7 +48,10 @@ class FirstStartsTest {
     }
   }
 
-  /** Whether all members say so; none says so before anything is committed. */
+  /**
+   * Returns whether all members report a quorum and have applied an entry. Also asserts that no
+   * member reports a quorum before the first commit.
+   */
   private static boolean isHealthy(LogCluster cluster) {
     List<LogStatus> said = statuses(cluster);
     if (said.stream().anyMatch(LogStatus::quorum)) {

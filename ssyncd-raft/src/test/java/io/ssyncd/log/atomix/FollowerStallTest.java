@@ -33,12 +33,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Why followers stood still in a network without faults, each cause by itself. */
+/** Regression tests for bugs that stalled followers on a healthy network, one test per cause. */
 @Execution(ExecutionMode.CONCURRENT)
 class FollowerStallTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 
-  /** Ten such entries fill a file, but for some 48 kB. */
+  /** Ten entries of this size fill a log segment except for about 48 kB. */
   private static final int LARGE_BYTES = 100_000;
 
   @TempDir Path directory;
@@ -80,10 +80,10 @@ class FollowerStallTest {
   }
 
   /**
-   * A new leader cut off the first entry of a file; Atomix began a new file with the next one,
-   * though it would have fitted into the rest of the one before. The runway took the rest for used,
-   * and once it was, zeroed what was in the new file, committed or not: the follower refused for
-   * ever what came after entries that it could not read any more.
+   * Regression test: a new leader truncated the first entry of a segment, and Atomix recreated that
+   * segment although the next entry would have fitted into the previous one. The preallocator
+   * miscounted the free space and later zeroed entries in the new segment. The follower then
+   * rejected all further appends.
    */
   @Test
   void preallocationDoesNotZeroSegmentRecreatedAfterTruncation() throws Exception {
@@ -102,31 +102,41 @@ class FollowerStallTest {
     }
   }
 
-  /** The reader of what is applied stayed in a file that was closed, and applied nothing more. */
+  /**
+   * Regression test: the reader that applies entries stayed in a closed log segment and applied
+   * nothing more.
+   */
   @Test
   void keepsApplyingAfterLeaderCompactsItsLog() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
       awaitApplied(c, 5);
-      // The leader has dropped its log up to there.
+      // A previous term of 0 means that the leader has compacted its log up to index 5.
       assertAppendedUpTo(c.append("A", 1, 5, 0, entries(1, 5, 10), 10), 10);
       awaitApplied(c, 10);
     }
   }
 
-  /** The leader asked for the same entry for ever, and the answer was an exception. */
+  /**
+   * Regression test: after a log reset, the follower threw an exception each time the leader
+   * retried the same append request.
+   */
   @Test
   void logStaysReadableAfterResetAtNextIndex() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 10, 10)), 10);
       assertAppendedUpTo(c.append("A", 1, 7, 1, List.of()), 7);
-      // The reader is at 8, and nothing is committed: all is dropped.
+      // The reader is at index 8 and nothing is committed, so this append discards the follower's
+      // entire log.
       assertAppendedUpTo(c.append("B", 2, 7, 0, entries(2, 3, 10)), 10);
       assertAppendedUpTo(c.append("B", 2, 8, 2, List.of()), 8);
     }
   }
 
-  /** The leader has dropped the beginning; here there is neither that nor the snapshot after it. */
+  /**
+   * The leader has compacted its log, and the follower has neither the compacted entries nor a
+   * snapshot of them.
+   */
   @Test
   void rejectsAppendThatWouldLeaveGapInLog() throws Exception {
     try (StandaloneRaftServer c = StandaloneRaftServer.guarded(directory, NEVER)) {
@@ -140,7 +150,10 @@ class FollowerStallTest {
     }
   }
 
-  /** It was written where the log begins, and the follower held one entry for another. */
+  /**
+   * Regression test: an entry below the follower's first log index was stored at the first index,
+   * in place of the correct entry.
+   */
   @Test
   void skipsEntriesBeforeFirstLogIndex() throws Exception {
     try (StandaloneRaftServer c = StandaloneRaftServer.guarded(directory, NEVER)) {
@@ -148,15 +161,15 @@ class FollowerStallTest {
       Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(20, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
-      // As a loss of power leaves a log that was begun anew: empty.
+      // Leave the log empty, as a power loss during a log reset would.
       onThread(c, () -> c.context.getLogWriter().reset(21));
       assertThat(c.append("B", 2, 22, 2, List.of()).succeeded()).isFalse();
-      // This leader has kept more of its log.
+      // The new leader's log starts earlier than the follower's log.
       assertAppendedUpTo(c.append("B", 2, 10, 0, entries(2, 4, 10)), 14);
       assertAppendedUpTo(c.append("B", 2, 10, 0, entries(2, 15, 10), 25), 25);
       assertThat(c.context.getLogReader().getFirstIndex()).isEqualTo(21);
       assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(25);
-      // Entry 21 is the tenth after entry 11, which is number 0.
+      // The batch starts at index 11 with sequence number 0, so index 21 has sequence number 10.
       assertThat(numberOf(c, 21)).isEqualTo(10);
       awaitApplied(c, 25);
     }
@@ -167,7 +180,7 @@ class FollowerStallTest {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
       assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 13, LARGE_BYTES), 13), 13);
       awaitApplied(c, 13);
-      // The next one to be read is the first of the second file.
+      // Positions the log reader at the first entry of the second segment.
       assertAppendedUpTo(c.append("A", 1, 10, 1, List.of()), 10);
       RaftMemberContext member = c.context.getCluster().getMemberState(MemberId.from("B"));
       onThread(c, () -> member.getLogReader().reset(11));
@@ -218,8 +231,8 @@ class FollowerStallTest {
   }
 
   /**
-   * The leader was deposed while appends to the member were under way that nobody answered, and was
-   * elected again before it gave them up: it never sent anything to that member again.
+   * Regression test: a leader was deposed with unanswered append requests to a follower, and was
+   * re-elected before they timed out. The leader never sent anything to that follower again.
    */
   @Test
   void isolatedFollowerCatchesUpAfterLeaderIsReelected() throws Exception {
@@ -243,7 +256,7 @@ class FollowerStallTest {
           .atMost(LogCluster.TIMEOUT)
           .pollInterval(Duration.ofMillis(5))
           .until(() -> successor.name().equals(leader.log().status().leader()));
-      // Refused while the election before is not over.
+      // Retry, because a leadership transfer is rejected until the previous election has finished.
       await().atMost(LogCluster.TIMEOUT).until(() -> tryBecomeLeader(leader));
       leader.propose("of this neither");
       network.heal();

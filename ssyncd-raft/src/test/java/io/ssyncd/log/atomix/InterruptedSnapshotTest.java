@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Trap 5: a snapshot replaces nothing before it is whole. A copy of the directory at some moment is
- * what kill -9 at that moment leaves, as the pages of the files survive the process.
+ * Tests that a snapshot replaces no log entries until it is complete. A copy of the data directory
+ * simulates {@code kill -9} at the moment of copying, because written pages survive the process.
  */
 class InterruptedSnapshotTest {
   private static final int ENTRIES = 40;
@@ -54,7 +54,10 @@ class InterruptedSnapshotTest {
         Durability.FSYNC);
   }
 
-  /** Stops before, within and after the bytes of a snapshot, until it is let go. */
+  /**
+   * A state machine that pauses before writing a snapshot and again halfway through, until the test
+   * releases it.
+   */
   private static final class PausingStateMachine extends RecordingMachine {
     final CountDownLatch atStart = new CountDownLatch(1);
     final CountDownLatch pastStart = new CountDownLatch(1);
@@ -76,7 +79,10 @@ class InterruptedSnapshotTest {
       to.write(bytes.toByteArray(), bytes.size() / 2, bytes.size() - bytes.size() / 2);
     }
 
-    /** Straight into the file: no entries come meanwhile. */
+    /**
+     * Writes directly to the snapshot file without copying the state, which is safe because no
+     * entries are applied meanwhile.
+     */
     @Override
     public Snapshot takeSnapshot() {
       return this::writeSnapshot;
@@ -104,7 +110,10 @@ class InterruptedSnapshotTest {
     return copy;
   }
 
-  /** The file as it is between its making and the first byte of the table: a header, no more. */
+  /**
+   * Cuts each snapshot file down to its header, as if the process had crashed before writing any
+   * state.
+   */
   private static Path truncateSnapshotsToHeader(Path where) throws IOException {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(where, "*.snapshot*")) {
       for (Path file : files) {
@@ -116,7 +125,7 @@ class InterruptedSnapshotTest {
     return where;
   }
 
-  /** A member that halts lets go of its port a moment later. */
+  /** Waits for the Raft port to become free, because a halted member releases it asynchronously. */
   private void awaitPort() {
     LogConfig.MemberAddress self = shape.self();
     await()
@@ -139,7 +148,7 @@ class InterruptedSnapshotTest {
           .atMost(LogCluster.TIMEOUT)
           .until(() -> machine.size() == entries || listener.haltReason() != null);
       assertThat(listener.haltReason()).as("%s", where).isNull();
-      // It goes on, and can take a snapshot that is whole.
+      // The recovered member can commit entries and take a complete snapshot.
       log.propose(new byte[] {'x'}).get(20, TimeUnit.SECONDS);
       log.snapshot().get(20, TimeUnit.SECONDS);
     } finally {
@@ -188,7 +197,10 @@ class InterruptedSnapshotTest {
     assertRecoversAllEntries(where, 2);
   }
 
-  /** It may hold what was purged since. */
+  /**
+   * A damaged snapshot must not be kept forever, because it may contain records that have since
+   * been purged.
+   */
   @Test
   void nextSnapshotDeletesQuarantinedDamagedSnapshot() throws Exception {
     Path where = directory.resolve("aside");

@@ -20,7 +20,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** To whom a leader that goes hands leadership: m1 to m3 keep sessions, m4 is a witness. */
+/**
+ * Tests which successor a departing leader chooses. Members m1 to m3 are balancers, and m4 is a
+ * witness.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 class LeadershipTransferTest {
   @TempDir Path directory;
@@ -35,9 +38,9 @@ class LeadershipTransferTest {
   }
 
   /**
-   * It stood for election at once: the leader was deposed by one that lacked its newest entry, and
-   * that it did not vote for. Between a witness on a slow disk and the one member that could lead
-   * this went on for ever.
+   * Regression test: the transfer target started an election at once, although it lacked the newest
+   * entry. This deposed the leader without electing the target, and could repeat forever when a
+   * witness had a slow disk.
    */
   @Test
   void targetWithoutLeaderContactDoesNotDisruptLeader() throws Exception {
@@ -60,14 +63,14 @@ class LeadershipTransferTest {
       CompletableFuture<Void> leads = successor.log().transfer(successor.name());
       network.heal();
       leads.get(10, TimeUnit.SECONDS);
-      // A busy machine may need a second round. After deposing the leader, and another one's
-      // election, it would be the third.
+      // A busy machine may need a second election. Disrupting the leader would have taken at least
+      // three terms.
       assertThat(successor.log().status().term()).isBetween(term + 1, term + 2);
       cluster.awaitConvergence();
     }
   }
 
-  /** Nobody else stands for election because a machine is busy. */
+  /** Lengthens the election timeout so that a busy test machine causes no unplanned elections. */
   private static LogConfig withLongElectionTimeout(LogConfig config) {
     return new LogConfig(
         config.member(),
@@ -79,7 +82,10 @@ class LeadershipTransferTest {
         config.durability());
   }
 
-  /** By what they publish; not by name, and the witness would be the best of all. */
+  /**
+   * Makes each member publish its rank, and makes all members choose successors by that rank
+   * instead of by name.
+   */
   private static void rank(LogCluster cluster, Node leader, List<String> worstFirst) {
     for (Node node : cluster.all()) {
       String merit = String.valueOf(worstFirst.indexOf(node.name()));

@@ -29,16 +29,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A week of steady updates in short: the same keys change again and again, and the files stay below
- * a bound, with sizes scaled down. The bound: the log that makes a snapshot due, the files that a
- * writer without pause fills while one is taken and ripens, and two snapshots, the old and the new.
+ * Tests with scaled-down sizes that disk usage stays bounded while the same keys are updated
+ * repeatedly. The bound is the sum of the log size that triggers a snapshot, the segments written
+ * until that snapshot is complete, and two snapshots (old and new).
  */
 class LogBoundTest {
   private static final Logger log = LoggerFactory.getLogger(LogBoundTest.class);
   private static final int KEYS = 20_000;
   private static final int BATCH = 1_000;
 
-  /** What a record takes in a snapshot, generously. */
+  /** A generous estimate of the size of one record in a snapshot. */
   private static final int RECORD_BYTES = 64;
 
   private static final int SNAPSHOT_BYTES = KEYS * RECORD_BYTES;

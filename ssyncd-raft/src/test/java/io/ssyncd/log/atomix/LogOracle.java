@@ -16,10 +16,10 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Knows what a log has promised, and says what is broken first. It hears of every entry that any
- * member applies, and keeps one history: whoever applies must apply the same entry, with the same
- * outcome and the same digest, at the same index, and none may be passed over. So an acknowledged
- * entry that is in the history is on every member that has applied as much. Thread-safe.
+ * Checks the safety guarantees of the replicated log and remembers the first violation. All members
+ * report the entries they apply. At each index, every member must apply the same entry with the
+ * same outcome and digest, and no member may skip an entry. An acknowledged entry is therefore on
+ * every member that has applied its index. Thread-safe.
  */
 final class LogOracle {
   private final NavigableMap<Long, Applied> history = new TreeMap<>();
@@ -38,7 +38,7 @@ final class LogOracle {
 
   private record Batch(String ingester, long epoch, long sequence) {}
 
-  /** One member from a start to its end. */
+  /** One run of a member, from its start until it stops. */
   static final class Incarnation {
     final String member;
     private long last;
@@ -56,7 +56,7 @@ final class LogOracle {
     history.put(0L, new Applied(0, 0, Outcome.APPLIED, new SessionTable().digest()));
   }
 
-  /** The first promise that was broken; null while all are kept. */
+  /** Returns a description of the first violated invariant, or null if there is none. */
   synchronized @Nullable String firstViolation() {
     return broken;
   }
@@ -101,7 +101,10 @@ final class LogOracle {
     life.last = index;
   }
 
-  /** What only has to be said of an index once. */
+  /**
+   * Checks that the outcome is correct for the entry. Called once per index, when the first member
+   * applies it.
+   */
   private void checkOutcome(long index, byte[] bytes, Outcome outcome) {
     Entry entry;
     try {
@@ -164,7 +167,10 @@ final class LogOracle {
     life.last = index;
   }
 
-  /** A proposer was told that its entry is committed. */
+  /**
+   * Records that a proposal was acknowledged, and checks that the same entry was applied at that
+   * index.
+   */
   synchronized void acknowledged(String member, long index, byte[] bytes, Outcome outcome) {
     Applied known = history.get(index);
     if (known == null
@@ -180,7 +186,7 @@ final class LogOracle {
     acknowledgements++;
   }
 
-  /** The last index of which anybody was told that it is committed. */
+  /** Returns the highest log index that was acknowledged to any proposer. */
   synchronized long acknowledged() {
     return acknowledged;
   }
@@ -197,7 +203,10 @@ final class LogOracle {
     return history.lastKey();
   }
 
-  /** A barrier has returned that was asked for when {@code known} was acknowledged. */
+  /**
+   * Checks that a completed read barrier covers {@code known}, the highest index acknowledged
+   * before the barrier was requested.
+   */
   synchronized void onBarrierCompleted(Incarnation life, long index, long known) {
     if (!life.over && (index < known || life.last < index)) {
       recordViolation(
@@ -211,7 +220,10 @@ final class LogOracle {
     onLeaderReported(life, life.member, term);
   }
 
-  /** A member takes another one, or itself, for the leader. */
+  /**
+   * Records which leader a member reports for a term, and checks that each term has only one leader
+   * (Raft paper, section 5.2).
+   */
   synchronized void onLeaderReported(Incarnation life, String leader, long term) {
     String known = leaders.putIfAbsent(term, leader);
     if (known != null && !known.equals(leader)) {
@@ -226,7 +238,10 @@ final class LogOracle {
     return leaders.size();
   }
 
-  /** What a member's ledger says. */
+  /**
+   * Records a vote read from a member's disk, and checks that the member votes only once per term
+   * (Raft paper, section 5.2).
+   */
   synchronized void voted(String member, long term, String candidate) {
     if (candidate.isEmpty()) {
       return;
@@ -238,7 +253,7 @@ final class LogOracle {
     }
   }
 
-  /** A member has lost its ledger, with everything else. */
+  /** Forgets the votes of a member whose data directory was wiped. */
   synchronized void forgetVotes(String member) {
     votes.keySet().removeIf(vote -> vote.startsWith(member + " "));
   }
@@ -271,7 +286,10 @@ final class LogOracle {
     life.over = false;
   }
 
-  /** From here on the member may do what it likes; what it applies still counts. */
+  /**
+   * Stops checking the member's halts and read barriers. Entries that the member still applies are
+   * checked as before.
+   */
   synchronized void onMemberStopped(Incarnation life) {
     life.over = true;
   }

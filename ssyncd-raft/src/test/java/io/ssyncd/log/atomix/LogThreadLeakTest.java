@@ -9,7 +9,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Looks at the threads of the whole JVM, so nobody else has any meanwhile. */
+/**
+ * Tests that a stopped log leaves no threads behind. Runs in isolation because it inspects all
+ * threads of the JVM.
+ */
 @Isolated
 class LogThreadLeakTest {
   @TempDir Path directory;

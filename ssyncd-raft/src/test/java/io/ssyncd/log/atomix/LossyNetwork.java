@@ -6,8 +6,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * A network that loses some of the first messages on each way and keeps others for longer than
- * anybody waits for an answer; after those it is a good one. Which ones, the seed says.
+ * A network that drops some of the first messages in each direction and delays others beyond the
+ * request timeout, and then becomes reliable. The seed determines which messages are affected.
  */
 final class LossyNetwork implements PartitionFilter {
   private static final int LATE_MILLIS = 1200;
@@ -18,7 +18,7 @@ final class LossyNetwork implements PartitionFilter {
   private final Map<String, Link> links = new ConcurrentHashMap<>();
 
   /**
-   * @param messages so many have bad luck on each way
+   * @param messages how many initial messages in each direction may be dropped or delayed
    */
   LossyNetwork(long seed, int messages) {
     this.seed = seed;
@@ -47,7 +47,9 @@ final class LossyNetwork implements PartitionFilter {
       random = new SplittableRandom(seed);
     }
 
-    /** Asked when a message is sent and when it arrives. */
+    /**
+     * Returns false to drop a message. Called both when the message is sent and when it arrives.
+     */
     synchronized boolean passes() {
       return left == 0 || random.nextInt(10) != 0;
     }

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Three real members tell a handover from a crash. Isolated, because loggers are global. */
+/**
+ * Tests that the log messages of three real members distinguish a handover from a leader crash.
+ * Runs in isolation because loggers are global.
+ */
 @Isolated
 class LostLeaderLogTest {
   @TempDir Path directory;

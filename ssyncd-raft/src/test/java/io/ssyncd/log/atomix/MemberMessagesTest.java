@@ -21,9 +21,9 @@ import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /**
- * What members and those who want to be one tell each other, as the first release has its bytes:
- * both releases are in one cluster while it is upgraded. {@code MemberListTest} has those of the
- * log.
+ * Pins the wire format of join, probe and membership messages to that of the first release, because
+ * releases are mixed during a rolling upgrade. {@code MemberListTest} covers the membership entries
+ * in the log.
  */
 class MemberMessagesTest {
   private static final MemberAddress LB1 = new MemberAddress("10.0.0.1", 7777, false);
@@ -39,7 +39,10 @@ class MemberMessagesTest {
     return HexFormat.of().parseHex(hex);
   }
 
-  /** Each that is cut is refused. */
+  /**
+   * Asserts that the message encodes to the given bytes and decodes back, and that every truncated
+   * encoding is rejected.
+   */
   private static <T> void assertWireFormat(
       T message, String hex, Function<T, byte[]> encode, Function<byte[], T> decode) {
     assertThat(HexFormat.of().formatHex(encode.apply(message))).isEqualTo(hex);
@@ -88,7 +91,7 @@ class MemberMessagesTest {
     assertThatIllegalArgumentException().isThrownBy(() -> Introduced.decode(bytes("0104")));
   }
 
-  /** A later release may say more. */
+  /** A later release may append fields to the join messages. */
   @Test
   void ignoresTrailingBytesInJoinMessages() {
     assertThat(Introduction.decode(bytes("0100" + W1_BYTES + "07")).name()).isEqualTo("w1");
@@ -161,7 +164,7 @@ class MemberMessagesTest {
     assertThatIllegalArgumentException().isThrownBy(() -> MemberChangeResult.decode(bytes("04")));
   }
 
-  /** It is in a file as well. */
+  /** This encoding is stored on disk as well as sent over the network. */
   @Test
   void lastEntryMatchesGoldenBytes() {
     assertWireFormat(

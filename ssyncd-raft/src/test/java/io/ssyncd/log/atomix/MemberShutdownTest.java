@@ -29,9 +29,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A member that ends otherwise than in order. */
+/**
+ * Tests that a member cleans up when its shutdown is interrupted or operations are still pending.
+ */
 class MemberShutdownTest {
-  /** As no other test's, whose threads may run beside. */
+  /**
+   * A member name that no other test uses, so that this member's threads can be identified by name.
+   */
   private static final String NAME = "ending";
 
   @TempDir Path directory;
@@ -74,7 +78,7 @@ class MemberShutdownTest {
             new RecordingListener());
     member.start();
 
-    // Who ends it does not wait for the server's thread, and that throws.
+    // The interrupt makes the wait for the Raft server thread throw during shutdown.
     Thread.currentThread().interrupt();
     member.stop("for the test");
 
@@ -84,7 +88,7 @@ class MemberShutdownTest {
         new ServerSocket(LoopbackNetwork.PORT, 1, InetAddress.getByName(host))) {
       assertThat(bound.isBound()).as("the transport's port is free").isTrue();
     }
-    // Its files are closed by then as well.
+    // Once the member's threads have exited, its files are closed too.
     await().atMost(LogCluster.TIMEOUT).until(() -> threads() == 0);
   }
 
@@ -106,7 +110,8 @@ class MemberShutdownTest {
       LogCluster.Node leader = cluster.leader();
       leader.propose("one");
       cluster.followers().forEach(node -> cluster.kill(node.name()));
-      // It counts with the next entry, which nobody commits any more.
+      // A snapshot completes only when a later entry is committed, which cannot happen without a
+      // quorum.
       CompletableFuture<Void> snapshot = leader.log().snapshot();
       leader.log().close();
       assertThatExceptionOfType(ExecutionException.class)

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A log of one that others come to, and a survivor that goes on alone. */
+/**
+ * Tests how peers join a single-member cluster, and how a surviving member forms a new cluster on
+ * its own.
+ */
 @Tag("long")
 class PairedLogsTest {
   @TempDir Path dir;
@@ -124,7 +127,7 @@ class PairedLogsTest {
     assertThat(join(3, "host", 2).name()).isEqualTo("host-3");
   }
 
-  /** Whoever was taken out does not come back by itself. */
+  /** A member that was removed can rejoin only when an operator adds it. */
   @Test
   void removedPeerCannotRejoinAutomatically() throws Exception {
     AtomixLog a = startSingleMember("pair-1", "a", 1, false);
@@ -184,7 +187,10 @@ class PairedLogsTest {
     assertThat(names(log)).containsExactly("a");
   }
 
-  /** Members would look names up for a stranger, or take themselves for it. */
+  /**
+   * A host name would make members run DNS queries for an untrusted peer, and a wildcard address
+   * would make them connect to themselves.
+   */
   @Test
   void rejectsJoinRequestWithoutUsableIpAddress() throws Exception {
     AtomixLog log = startSingleMember("pair-1", "a", 1, false);

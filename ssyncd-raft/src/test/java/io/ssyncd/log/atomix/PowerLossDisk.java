@@ -17,16 +17,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A disk that stalls and loses its power. What a sync makes last is copied, once the test has asked
- * for copies; what was written after it is there or is not, page by page, and so are new names: the
- * operating system writes in any order.
+ * Simulates a disk that stalls or loses power. Once tracking is enabled, each synced file is
+ * copied. After a power loss, each unsynced page survives or not at random, and so do the unsynced
+ * directory changes, because the operating system writes in any order.
  */
 public final class PowerLossDisk implements LogSyncer.Disk {
   private static final String LOG = "*.log";
   private static final String ALL_BUT_LOG = "*[!g]";
   private static final int PAGE_BYTES = 4096;
 
-  /** Version, number and first index: a file that is begun anew under an old name differs. */
+  /**
+   * Length of the segment header fields (version, number and first index) that distinguish a
+   * recreated segment from an old one with the same name.
+   */
   private static final int IDENTITY_BYTES = 20;
 
   private final Path live;
@@ -43,7 +46,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     this.disk = new SegmentDisk(live, LogFiles.PREFIX, new Copies());
   }
 
-  /** What is synced is what is copied. */
+  /** Simulates a sync by copying the file to the directory that survives a power loss. */
   private final class Copies implements SegmentDisk.FileSync {
     @Override
     public void syncFile(Path file) throws IOException {
@@ -82,12 +85,15 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     disk.beforeTruncation();
   }
 
-  /** The next sync takes so long. */
+  /** Delays the next sync by the given time. */
   void stall(long millis) {
     stallMillis = millis;
   }
 
-  /** Takes copies from now on, the first of everything: it may be on the disk without a sync. */
+  /**
+   * Starts copying files on each sync. All existing segments are copied first, because they may
+   * have reached the disk without a sync.
+   */
   synchronized void startTrackingSyncs() throws IOException {
     if (!copies) {
       Files.createDirectories(copy);
@@ -98,15 +104,17 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     }
   }
 
-  /** Nothing is synced any more; false if nothing is known of what was. */
+  /**
+   * Makes all further syncs fail. Returns false and does nothing if syncs were not being tracked.
+   */
   synchronized boolean cutPower() {
     gone = whole;
     return whole;
   }
 
   /**
-   * Leaves what was synced, and by chance some of what was not, once the member is dead. Files
-   * other than the log's are synced where they are written.
+   * Replaces the stopped member's directory with the synced data plus a random part of the unsynced
+   * data. Files other than log segments are kept intact, because they are synced when written.
    */
   synchronized void restoreAfterPowerLoss(Random chance) throws IOException {
     for (String name : list(live, ALL_BUT_LOG)) {
@@ -127,7 +135,10 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     Files.move(copy, live);
   }
 
-  /** What becomes of a file: names change together, pages by themselves. */
+  /**
+   * Computes a segment's content after a power loss. File creations and deletions survive all
+   * together or not at all, while each unsynced page survives independently.
+   */
   private static void mix(Path synced, Path written, boolean named, Random chance)
       throws IOException {
     byte[] then = read(synced);
@@ -157,7 +168,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     try {
       Files.copy(file, copy.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
     } catch (NoSuchFileException e) {
-      // Dropped meanwhile: a snapshot holds what it held.
+      // Compaction has deleted the file in the meantime, and a snapshot covers its entries.
     }
   }
 

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * All members lose their power at once and start from what was on their disks: nothing that was
- * acknowledged is lost. What is on a disk is known from a copy that is taken at each sync.
+ * Tests that no acknowledged entry is lost when all members lose power at once. The members restart
+ * from copies of their files that were taken at each sync.
  */
 public class PowerLossTest {
   private static final int ROUNDS = 4;
@@ -41,7 +41,7 @@ public class PowerLossTest {
   private final FaultyNetwork network = new FaultyNetwork();
   private final Map<String, ShadowDisk> disks = new ConcurrentHashMap<>();
 
-  /** Copies the log's files when they are synced, and nothing after the power is gone. */
+  /** A simulated disk that copies the log segments on each sync, until the power is cut. */
   private static final class ShadowDisk implements LogSyncer.Disk {
     private final Path live;
     private final Path shadow;
@@ -66,7 +66,10 @@ public class PowerLossTest {
       }
     }
 
-    /** What is written elsewhere is synced where it is written. */
+    /**
+     * Makes further syncs fail, and copies the files other than log segments, because those are
+     * synced when written.
+     */
     synchronized void lose() throws IOException {
       gone = true;
       try (DirectoryStream<Path> files =
@@ -81,7 +84,7 @@ public class PowerLossTest {
       }
     }
 
-    /** What was on the disk is what is there. */
+    /** Replaces the data directory with the copy that contains only synced data. */
     void restore() throws IOException {
       Files.move(live, live.resolveSibling(live.getFileName() + "-lost-" + System.nanoTime()));
       Files.move(shadow, live);
@@ -114,12 +117,18 @@ public class PowerLossTest {
     return live.resolveSibling(live.getFileName() + "-shadow");
   }
 
-  /** The first entry of a new start; on a busy machine leaders come and go. */
+  /**
+   * Proposes the first entry after a restart, retrying because leadership can change on a busy
+   * machine.
+   */
   private static void begin(LogCluster cluster, String entry) {
     await().atMost(LONG).ignoreExceptions().until(() -> cluster.leader().propose(entry) != null);
   }
 
-  /** Proposes until the power is cut; returns what was acknowledged. */
+  /**
+   * Proposes entries, cuts the power of all members partway through, and returns the acknowledged
+   * entries.
+   */
   private List<String> lose(LogCluster cluster, int round, int count) throws Exception {
     List<String> acknowledged = new CopyOnWriteArrayList<>();
     AtomicInteger answered = new AtomicInteger();
@@ -132,7 +141,8 @@ public class PowerLossTest {
               .thenAccept(done -> acknowledged.add(entry))
               .whenComplete((done, error) -> answered.incrementAndGet());
     }
-    // On a busy machine some come to nothing: those were never acknowledged.
+    // On a busy machine some proposals fail, so also stop waiting when all proposals have
+    // completed.
     await().atMost(LONG).until(() -> acknowledged.size() >= count / 2 || answered.get() == count);
     for (String name : cluster.names()) {
       network.isolate(name, cluster.names());
@@ -179,7 +189,7 @@ public class PowerLossTest {
     }
   }
 
-  /** The rig does lose what was not synced. */
+  /** Verifies the test harness itself: the simulated power loss must discard unsynced entries. */
   @Test
   void powerLossDropsEntriesThatWereNotSynced() throws Exception {
     try (LogCluster cluster = cluster(false).startAll()) {

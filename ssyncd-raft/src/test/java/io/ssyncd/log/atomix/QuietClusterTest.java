@@ -9,8 +9,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A cluster is healthy while it commits entries, also where nobody proposes any: its members'
- * sessions are kept alive through the log.
+ * Tests that an idle cluster keeps committing the keep-alive entries of its client sessions. The
+ * health check depends on these commits.
  */
 @Tag("long")
 class QuietClusterTest {

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** What random faults have found, each by itself. */
+/** Regression tests for bugs found by random fault injection, one test per bug. */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("long")
 class RandomFaultRegressionTest {
@@ -33,8 +33,8 @@ class RandomFaultRegressionTest {
   }
 
   /**
-   * The leader had sent a snapshot to that member and did not send it again: the emptied member
-   * applied what was left in the leader's log to an empty table.
+   * Regression test: the leader did not resend a snapshot that it had already sent, so a wiped
+   * member applied the remaining log entries to an empty state.
    */
   @Test
   void resendsSnapshotToWipedMember() throws Exception {
@@ -72,7 +72,10 @@ class RandomFaultRegressionTest {
     }
   }
 
-  /** It had the new term, and still the old role, when it announced itself. */
+  /**
+   * Regression test: a deposed leader notified its listener after adopting the new term but before
+   * giving up the leader role.
+   */
   @Test
   void aDeposedLeaderDoesNotAnnounceItselfInItsSuccessorsTerm() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {

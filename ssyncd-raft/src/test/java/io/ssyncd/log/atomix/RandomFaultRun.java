@@ -24,7 +24,10 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Steps of one seed, done to one cluster; after each the {@link LogOracle} is asked. */
+/**
+ * Runs the random steps of one seed against one cluster, and checks the {@link LogOracle} for
+ * violations after each step.
+ */
 final class RandomFaultRun implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RandomFaultRun.class);
   private static final int TRACED = 120;
@@ -33,7 +36,7 @@ final class RandomFaultRun implements AutoCloseable {
 
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
-  /** Without faults all have everything by then, or it counts as a fault. */
+  /** After all faults are healed, every member must catch up within this time or the run fails. */
   private static final long CONVERGENCE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   private static final byte[] GARBAGE = {EntryCodec.VERSION, 2, -1, 0, 0};
@@ -51,7 +54,10 @@ final class RandomFaultRun implements AutoCloseable {
   private final Map<RandomFaultStep.Action, Integer> counts =
       new EnumMap<>(RandomFaultStep.Action.class);
 
-  /** What a member thinks of its own reign; others may reign meanwhile. */
+  /**
+   * The epoch that a member last opened and its last batch sequence number. Another member may have
+   * opened a newer epoch.
+   */
   private static final class IngestEpoch {
     volatile long epoch;
     long sequence;
@@ -64,7 +70,10 @@ final class RandomFaultRun implements AutoCloseable {
     cluster = new FaultyCluster(directory, members, oracle, this::trace);
   }
 
-  /** Does so many steps, then lets everybody come to rest. */
+  /**
+   * Runs the given number of random steps, then heals all faults and waits for the members to
+   * converge.
+   */
   void run(int steps) throws IOException {
     cluster.names().forEach(cluster::start);
     for (int number = 1; number <= steps; number++) {
@@ -201,7 +210,10 @@ final class RandomFaultRun implements AutoCloseable {
     }
   }
 
-  /** What was acknowledged is on the disks of a majority, and not a moment later. */
+  /**
+   * Cuts the power of all members right after an acknowledgement, to check that the entry was
+   * already synced on a quorum.
+   */
   private void blackoutAfterAnswer(RandomFaultStep step) throws IOException {
     RunningMember leader = cluster.leader();
     if (leader == null) {
@@ -244,7 +256,10 @@ final class RandomFaultRun implements AutoCloseable {
         });
   }
 
-  /** Of the member's own reign, whether or not that is over: others may have opened since. */
+  /**
+   * Proposes a batch in the member's own last epoch, even if another member has opened a newer
+   * epoch since.
+   */
   private void batch(RandomFaultStep step, RunningMember member) {
     IngestEpoch reign = epochs.get(member.name());
     if (reign == null) {
@@ -264,7 +279,7 @@ final class RandomFaultRun implements AutoCloseable {
     };
   }
 
-  /** Two groups that do not hear each other. */
+  /** Partitions the members into two groups. Bit i of the pattern selects the group of member i. */
   private void split(int pattern) {
     for (int i = 0; i < members; i++) {
       for (int j = 0; j < members; j++) {
@@ -275,7 +290,10 @@ final class RandomFaultRun implements AutoCloseable {
     }
   }
 
-  /** Without faults all come to the same, and to everything that was acknowledged. */
+  /**
+   * Heals the network, restarts stopped members, and records a violation unless all members then
+   * apply every acknowledged entry.
+   */
   private void healAndAwaitConvergence() {
     cluster.network.heal();
     for (String name : cluster.names()) {
@@ -322,7 +340,10 @@ final class RandomFaultRun implements AutoCloseable {
         && oracle.lastIndex() >= oracle.acknowledged();
   }
 
-  /** False if there was no time left, or a promise was broken meanwhile. */
+  /**
+   * Waits for the condition. Returns false if the deadline passes or an invariant is violated
+   * first.
+   */
   private boolean await(long end, BooleanSupplier condition) {
     while (!condition.getAsBoolean()) {
       if (oracle.firstViolation() != null || System.nanoTime() > end) {
@@ -333,7 +354,10 @@ final class RandomFaultRun implements AutoCloseable {
     return true;
   }
 
-  /** As the manual says: while the others have a leader and are in sync, and one at a time. */
+  /**
+   * Wipes one member as the manual prescribes: only while the other members have a leader and are
+   * in sync.
+   */
   private void wipe(String name) throws IOException {
     healAndAwaitConvergence();
     RunningMember member = cluster.running(name);
@@ -353,7 +377,8 @@ final class RandomFaultRun implements AutoCloseable {
     if (leader == null) {
       return false;
     }
-    // A vote for somebody who still counts votes would be forgotten.
+    // Wait for the leader's term to reach the member's last vote, because wiping must not erase a
+    // vote in an ongoing election.
     long term = leader.log().status().term();
     return term >= cluster.lastVoteTerm(name)
         && haveAllCaughtUp()

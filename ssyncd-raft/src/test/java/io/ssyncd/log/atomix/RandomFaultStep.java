@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * One step of a random run. All of it is drawn before anything is looked at: the same seed gives
- * the same steps, whatever the members make of them.
+ * One step of a random fault run. Steps depend only on the seed, never on the state of the cluster.
  *
- * @param member whom it is about, and {@code other} another one; from 0
- * @param amount what the operation makes of it, 0 to 999
- * @param pauseMillis how long the members are left alone afterwards
- * @param mutations of a batch
+ * @param member zero-based index of the affected member; {@code other} is the index of a different
+ *     member
+ * @param amount a value from 0 to 999 whose meaning depends on the action
+ * @param pauseMillis how long to wait after the step
+ * @param mutations the changes that a batch step proposes
  */
 record RandomFaultStep(
     int number,
@@ -28,13 +28,13 @@ record RandomFaultStep(
 
   private static final int LARGE_BATCH_BYTES = 90_000;
 
-  /** What is done, and how often in relation to the others. */
+  /** The operations and faults that a step can perform, each with its relative frequency. */
   enum Action {
     OPEN(30),
     BATCH(420),
     COMMAND(50),
     MARK(10),
-    /** Bytes that were proposed before, by this or another member. */
+    /** Proposes an entry again that any member proposed earlier. */
     AGAIN(60),
     GARBAGE(8),
     BARRIER(80),
@@ -43,12 +43,12 @@ record RandomFaultStep(
     KILL(14),
     CLOSE(6),
     START(60),
-    /** From here on the disks remember what is synced. */
+    /** Starts tracking which data is synced, so that later steps can simulate a power loss. */
     WATCH_DISKS(14),
     POWER_LOSS(10),
-    /** All lose their power. */
+    /** Cuts the power of all members. */
     BLACKOUT(5),
-    /** All lose their power as soon as an entry is acknowledged. */
+    /** Cuts the power of all members as soon as an entry is acknowledged. */
     BLACKOUT_AFTER_ANSWER(6),
     WIPE(2),
     ISOLATE(16),

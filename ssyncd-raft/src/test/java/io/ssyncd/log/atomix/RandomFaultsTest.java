@@ -12,9 +12,9 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Random operations and random faults, and the promises of the log looked at after each step. The
- * steps are those of the seed, which a failure names together with the command that does them
- * again; what the members make of them is up to their threads.
+ * Runs random operations and faults, and checks the log's safety guarantees after each step. A
+ * failure prints the seed and the command that replays the steps. Thread timing is not
+ * reproducible.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("long")
@@ -41,7 +41,10 @@ class RandomFaultsTest {
     return Integer.getInteger("ssyncd.random.steps", usual);
   }
 
-  /** The same steps each day; other seeds by hand, or in the longer runs. */
+  /**
+   * Uses a fixed seed so that the regular build is repeatable. Set {@code -Dssyncd.seed} to try
+   * another seed.
+   */
   @Test
   void everyday() throws Exception {
     run(directory, 3, steps(600), Long.getLong("ssyncd.seed", EVERYDAY), "everyday");
@@ -60,7 +63,8 @@ class RandomFaultsTest {
   }
 
   /**
-   * One run after the other, of seeds that follow each other; {@code -Dssyncd.random.minutes=30}.
+   * Repeats the run with consecutive seeds for {@code -Dssyncd.random.minutes} minutes (default
+   * 30).
    */
   @Test
   @Tag("soak")

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** One member's disk takes 300 ms for a sync, as a worn one does. */
+/** Tests a cluster in which one member's disk takes 300 ms per sync, as a worn disk does. */
 @Execution(ExecutionMode.CONCURRENT)
 public class SlowDiskTest {
   private static final int ENTRIES = 40;
@@ -53,7 +53,8 @@ public class SlowDiskTest {
   }
 
   /**
-   * Counted in its syncs and not by a clock: the majority is through before it has made as many.
+   * Counts syncs instead of measuring time: the quorum must commit all entries while the slow disk
+   * completes far fewer syncs than there are entries.
    */
   @Test
   void slowFollowerDiskDoesNotDelayCommits() throws Exception {

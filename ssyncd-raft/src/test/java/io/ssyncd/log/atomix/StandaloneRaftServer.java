@@ -72,7 +72,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
-/** Member C of three without a network: what A and B say to it, the test says. */
+/**
+ * A real Raft server, member C of a three-member cluster, without a network. The test plays members
+ * A and B.
+ */
 public final class StandaloneRaftServer implements AutoCloseable {
   private static final long TIME = 1_700_000_000_000L;
   private static final long SESSION_MILLIS = 60_000;
@@ -85,7 +88,10 @@ public final class StandaloneRaftServer implements AutoCloseable {
   private final Map<String, Object> answers = new ConcurrentHashMap<>();
   private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
 
-  /** The clock by which the guards judge when a member was last heard, in nanoseconds. */
+  /**
+   * The test-controlled clock, in nanoseconds, that is used to measure the time since the last
+   * contact with a member.
+   */
   public final AtomicLong contactClock = new AtomicLong();
 
   final Ledgers ledgers;
@@ -97,19 +103,19 @@ public final class StandaloneRaftServer implements AutoCloseable {
   private final SnapshotTaker taker;
   private final StateMachineServiceType type;
 
-  /** Without {@link GuardedProtocol}: what it is told goes to Atomix as it is. */
+  /** Creates a server without {@link GuardedProtocol}, so that requests reach Atomix unfiltered. */
   public StandaloneRaftServer(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     this(directory, election, disk(directory), false);
   }
 
-  /** The same with a disk that a test bends. */
+  /** Creates a server without {@link GuardedProtocol} that syncs through the given test disk. */
   StandaloneRaftServer(Path directory, Duration election, LogSyncer.Disk disk)
       throws LogRefusedException, TimeoutException {
     this(directory, election, disk, false);
   }
 
-  /** With {@link GuardedProtocol}. */
+  /** Creates a server whose requests pass through {@link GuardedProtocol}, as in production. */
   public static StandaloneRaftServer guarded(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     return new StandaloneRaftServer(directory, election, disk(directory), true);
@@ -120,7 +126,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /**
-   * @param election so long that it does not stand by itself, or so short that it does
+   * @param election the election timeout; a long one keeps the server from starting elections on
+   *     its own
    */
   private StandaloneRaftServer(
       Path directory, Duration election, LogSyncer.Disk disk, boolean guarded)
@@ -229,7 +236,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /**
-   * From now on A and B answer so to such requests, or fail so; all others are under way for ever.
+   * Makes members A and B return this response to the given request type, or fail if it is an
+   * exception. Requests without a stub never complete.
    */
   public void stubResponse(String what, Object answer) {
     answers.put(what, answer);
@@ -239,7 +247,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     return sent.getOrDefault(what, 0);
   }
 
-  /** Up to which entry this server, as a leader, told another one that it is committed. */
+  /** Returns the highest commit index that this server has sent to the given member. */
   public long commitIndexSentTo(String member) {
     return sentCommitIndexes.getOrDefault(MemberId.from(member), 0L);
   }
@@ -303,7 +311,10 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 .build());
   }
 
-  /** Entries that open a session and let it propose: each one's text is its index. */
+  /**
+   * Returns log entries that open a client session and then propose commands. Each command's text
+   * is its log index.
+   */
   public List<RaftLogEntry> proposals(long term, int count) {
     List<RaftLogEntry> entries = new ArrayList<>();
     byte[] config = Serializer.using(type.namespace()).encode(new ServiceConfig());
@@ -331,7 +342,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     return entries;
   }
 
-  /** Tells who the members are: the same as ever. */
+  /** Sends this server a configure request with the unchanged membership of A, B and C. */
   ConfigureResponse configure(String leader, long term) throws Exception {
     Configuration members = configuration();
     return (ConfigureResponse)
@@ -346,7 +357,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 .build());
   }
 
-  /** Sends a snapshot, in one piece. */
+  /** Sends this server a complete snapshot in a single request. */
   public InstallResponse install(String leader, long term, long index, byte[] data)
       throws Exception {
     return (InstallResponse)
@@ -364,7 +375,9 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 .build());
   }
 
-  /** Takes a snapshot; what else has to happen for it to count is up to the test. */
+  /**
+   * Requests a snapshot. To complete it, the test must call {@link #tick} and commit a later entry.
+   */
   public CompletableFuture<Void> takeSnapshot() {
     return taker.requestSnapshot(() -> {});
   }

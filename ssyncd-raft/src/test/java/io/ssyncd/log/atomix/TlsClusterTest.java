@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three members of one log that talk over TLS. */
+/** Tests a three-member cluster whose members connect over TLS. */
 @Tag("long")
 class TlsClusterTest {
   @TempDir Path dir;

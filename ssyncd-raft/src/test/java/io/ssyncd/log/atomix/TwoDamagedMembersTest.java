@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Trap 8: the disks of two of three are damaged. Atomix' members agree on what the two have left,
- * and the third one drops the rest.
+ * Tests recovery when the logs of two out of three members are damaged. With plain Atomix, the
+ * damaged members form a quorum and the intact member discards the entries that they lost.
  */
 @Tag("long")
 class TwoDamagedMembersTest {
@@ -72,7 +72,7 @@ class TwoDamagedMembersTest {
         Files.move(directory.resolve(member), directory.resolve(member + ".damaged"));
         cluster.start(member);
       }
-      // Two of three are empty: they form no cluster of their own while the third has a log.
+      // The two empty members must not bootstrap a new cluster while the third member has a log.
       cluster.leader();
       cluster.awaitConvergence();
       cluster.leader().propose("after");

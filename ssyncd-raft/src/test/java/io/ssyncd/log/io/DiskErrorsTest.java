@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DiskErrorsTest {
-  /** Reading it from the start fails with EIO, because address 0 is not mapped. */
+  /** Reading this file from offset 0 fails with EIO, because memory address 0 is not mapped. */
   private static final Path UNREADABLE = Path.of("/proc/self/mem");
 
   @TempDir Path directory;

@@ -172,7 +172,8 @@ class CredentialsTest {
     TlsFiles files = files();
     var publicKey = Credentials.load(files, LB1).chain().get(0).getPublicKey();
     PrivateKey key = Pem.parsePrivateKey(Files.readAllBytes(files.key()), publicKey);
-    // Within PKCS#8 of a P-256 key the last field is an octet string that holds the SEC 1 form.
+    // In the PKCS#8 encoding of a P-256 key, the last field is an octet string that contains the
+    // SEC 1 encoding.
     byte[] pkcs8 = key.getEncoded();
     int begin = 2 + 3 + 2 + pkcs8[6] + 2;
     assertThat(pkcs8[begin]).as("a sequence").isEqualTo((byte) 0x30);
@@ -190,7 +191,8 @@ class CredentialsTest {
     generator.initialize(2048);
     var pair = generator.generateKeyPair();
     byte[] pkcs8 = pair.getPrivate().getEncoded();
-    // Sequence, version, algorithm of 15 bytes, octet string with a length of two bytes.
+    // Skip the PKCS#8 wrapper: sequence header (4 bytes), version (3), algorithm (15) and octet
+    // string header (4).
     int begin = 4 + 3 + 15 + 4;
     byte[] pem =
         Pem.encode("RSA PRIVATE KEY", Arrays.copyOfRange(pkcs8, begin, pkcs8.length))

@@ -9,7 +9,10 @@ import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Certificates for tests, made once a JVM by the code that operators use. Thread-safe. */
+/**
+ * Issues test certificates with the production certificate authority code, and caches them per JVM.
+ * Thread-safe.
+ */
 public final class TestCertificates {
   private static final Path ROOT = directory();
   private static final Map<String, Authority> AUTHORITIES = new ConcurrentHashMap<>();
@@ -17,19 +20,28 @@ public final class TestCertificates {
 
   private TestCertificates() {}
 
-  /** A member's files, of the one authority of that cluster; not to be changed. */
+  /**
+   * Returns a member's TLS files, issued by the cluster's default CA. The files are shared between
+   * tests and must not be modified.
+   */
   public static TlsFiles of(String cluster, String member) {
     return of(cluster, cluster, member);
   }
 
-  /** A member's files, of one of several authorities that call themselves the cluster's. */
+  /**
+   * Returns a member's TLS files, issued by the named CA. Different CAs can issue certificates for
+   * the same cluster name.
+   */
   public static TlsFiles of(String authority, String cluster, String member) {
     return MADE.computeIfAbsent(
         authority + " " + cluster + " " + member,
         unused -> issue(authority, cluster, member, 30, "-1H", authority + "-" + member));
   }
 
-  /** A new certificate each time, that begins when keytool's {@code start} says. */
+  /**
+   * Issues a new, uncached certificate. {@code start} is the beginning of its validity in keytool
+   * syntax, such as "-10d".
+   */
   public static TlsFiles withValidity(String cluster, String member, String start, int days) {
     return issue(cluster, cluster, member, days, start, "special-" + System.nanoTime());
   }
@@ -61,7 +73,10 @@ public final class TestCertificates {
         });
   }
 
-  /** Copies of files, for tests that change them: {@code member.crt, member.key, ca.crt}. */
+  /**
+   * Copies TLS files to {@code member.crt}, {@code member.key} and {@code ca.crt} in the given
+   * directory, for tests that modify them.
+   */
   public static TlsFiles copy(TlsFiles files, Path to) {
     TlsFiles copies =
         new TlsFiles(to.resolve("member.crt"), to.resolve("member.key"), to.resolve("ca.crt"));
@@ -69,7 +84,10 @@ public final class TestCertificates {
     return copies;
   }
 
-  /** What an operator does who renews. */
+  /**
+   * Overwrites the certificate, key and CA files in place, as an operator does when renewing a
+   * certificate.
+   */
   public static void replace(TlsFiles old, TlsFiles by) {
     try {
       Files.copy(by.certificate(), old.certificate(), StandardCopyOption.REPLACE_EXISTING);

@@ -54,7 +54,8 @@ class LeaderTermTest {
       var log = cluster.log("a");
       log.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
       cluster.elect("a");
-      // Every tick is later than a lease of nothing, so that each of them doubts.
+      // With a lease duration of zero, every tick is late and makes the lease keeper suspect a
+      // process pause.
       LeaseKeeper keeper = new LeaseKeeper(log, loop, Duration.ZERO);
       LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime());
       keeper.tick(LEADING, leaderTerm);
@@ -64,7 +65,7 @@ class LeaderTermTest {
       await().pollDelay(Duration.ofMillis(80)).until(() -> true);
       patient.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
-      // b is not there, so that no barrier can be had.
+      // Member "b" is not started, so no quorum can confirm the leadership (Raft paper, section 8).
       for (int i = 0; i < 3; i++) {
         patient.tick(LEADING, leaderTerm);
         assertThat(leaderTerm.holds()).isFalse();

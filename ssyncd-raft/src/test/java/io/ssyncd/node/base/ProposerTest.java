@@ -99,7 +99,7 @@ class ProposerTest {
         .withCauseInstanceOf(IllegalArgumentException.class);
   }
 
-  /** A restore or a purge went on trying for half a minute. */
+  /** Regression test: a restore or purge kept retrying for 30 seconds during shutdown. */
   @Test
   void closeFailsPendingAndNewProposals() throws Exception {
     cluster.hold("a");

@@ -27,7 +27,7 @@ class LeaderClockOffsetTest {
   private long steadyMs = 5_000;
   private final List<Long> reportedOffsetsMs = new ArrayList<>();
 
-  /** How long this thread waits for the processor before each of the next readings of the wall. */
+  /** Simulated scheduling delays, one before each of the next wall-clock readings. */
   private final Deque<Duration> pauses = new ArrayDeque<>();
 
   private final HostClock host =
@@ -125,7 +125,7 @@ class LeaderClockOffsetTest {
   void remembersTheFormerLeadersClockAcrossClockSteps() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     advanceClocks(Duration.ofHours(1));
-    // Somebody sets it right when it has come back.
+    // The former leader returns as a follower, with its clock corrected.
     observeNoLeader("a", Duration.ZERO);
     assertThat(clock.aheadMs()).isEqualTo(30_000);
     wallMs += 10_000;
@@ -143,7 +143,10 @@ class LeaderClockOffsetTest {
     assertThat(clock.aheadMs()).isEqualTo(3_000);
   }
 
-  /** What it stamped before is right as it is, what it stamps now is an hour off. */
+  /**
+   * After the leader's clock jumps, its old timestamps are right and its new ones are an hour off,
+   * so no single offset fits both.
+   */
   @Test
   void appliesNoCorrectionAfterTheLeadersClockWasStepped() {
     observeIngestingLeader("a", Duration.ZERO);
@@ -156,7 +159,10 @@ class LeaderClockOffsetTest {
     assertThat(clock.aheadMs()).as("of the next one").isEqualTo(3_000);
   }
 
-  /** Offsets of 165 and 298 ms were seen among members of one host, when it was busy. */
+  /**
+   * Regression test: on a busy host, members that shared one clock measured offsets of 165 and 298
+   * ms.
+   */
   @Test
   void threadPauseBetweenClockReadingsDoesNotChangeTheOffset() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
@@ -180,7 +186,10 @@ class LeaderClockOffsetTest {
     assertThat(clock.aheadMs()).isEqualTo(20_000);
   }
 
-  /** The rows were written anew, and anew once more when the host was quiet again. */
+  /**
+   * Regression test: an imprecise clock estimate under load caused all kernel entries to be
+   * rewritten, and rewritten again after the load ended.
+   */
   @Test
   void ignoresALessPreciseEstimate() {
     observeEstimate(28, 2);
@@ -192,7 +201,9 @@ class LeaderClockOffsetTest {
     assertThat(reportedOffsetsMs).containsExactly(28L);
   }
 
-  /** Clocks drift apart, and then the worse one may be the better. */
+  /**
+   * Clocks drift, so a recent imprecise estimate eventually becomes better than an old precise one.
+   */
   @Test
   void acceptsALessPreciseEstimateAfterThePreciseOneExpires() {
     observeEstimate(28, 2);

@@ -14,7 +14,10 @@ class LocalTimeTableViewTest {
   private static final long NOW_MS = 2_000_000_000_000L;
   private static final long HOUR_MS = 3_600_000;
 
-  /** Only its watermark is read. */
+  /**
+   * A stub of the replicated state that supports only the query for the time of the last clear or
+   * purge.
+   */
   private static final TableView TABLE =
       (TableView)
           Proxy.newProxyInstance(

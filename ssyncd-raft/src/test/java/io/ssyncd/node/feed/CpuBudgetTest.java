@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Times are this test's own: nothing waits. */
+/** Tests the CPU budget with simulated time, so no test sleeps. */
 class CpuBudgetTest {
   private static final long MS = 1_000_000;
   private static final long SECOND = 1000 * MS;

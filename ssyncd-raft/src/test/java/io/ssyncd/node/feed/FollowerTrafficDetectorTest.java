@@ -51,7 +51,7 @@ class FollowerTrafficDetectorTest {
     }
   }
 
-  /** That of an operator was, if it took longer than the windows. */
+  /** Regression test: a long write requested by an operator was mistaken for client traffic. */
   @Test
   void changesDuringASinkWriteDoNotCountAsTraffic() {
     pound.gate = new CountDownLatch(1);

@@ -41,7 +41,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.LoggerFactory;
 
-/** How a sink stands by what was written there, for whomever; and that ends with its cause. */
+/**
+ * Tests that a sink's state and warnings reflect its writes, and that each warning clears when its
+ * cause is gone.
+ */
 class LocalFeedTest {
   private static final long MINUTE = Duration.ofMinutes(1).toNanos();
 
@@ -84,7 +87,7 @@ class LocalFeedTest {
   void partialWriteWarningClearsOnceAllOldRecordsAreDeletedOrUpdated() {
     change(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
-    // Its client came again, and has a backend that is up.
+    // The client of the rejected session returns and is assigned an enabled backend.
     change(new Mutation.Put(session("refused", System.currentTimeMillis() + 60_000)));
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("VERIFIED");
@@ -161,7 +164,7 @@ class LocalFeedTest {
     assertThat(feed.status().sink().writes()).isEqualTo(3);
   }
 
-  /** Of a follower's it was not: it was tried again and again, and nobody heard of it. */
+  /** Regression test: a follower's write that timed out was retried forever without a warning. */
   @ParameterizedTest
   @EnumSource
   void writeTimeoutIsAFailureForEveryRequester(FeedWriter.Purpose whom) {
@@ -191,7 +194,10 @@ class LocalFeedTest {
     assertThat(feed.status().sink().failures()).as("but for a follower's").isEqualTo(2);
   }
 
-  /** It is tried again once there is a majority; what an operator writes meanwhile counts. */
+  /**
+   * A promotion write that was aborted for lack of a quorum is retried later. An operator's write
+   * in between must still update the sink state.
+   */
   @Test
   void writeAfterAFencedPromotionWriteUpdatesTheSinkState() {
     assertThat(write(feed, () -> false, FeedWriter.Purpose.PROMOTION).result())
@@ -201,7 +207,10 @@ class LocalFeedTest {
     assertThat(state()).isEqualTo("VERIFIED");
   }
 
-  /** All feeds had one count, and the first that failed was the only one that was heard of. */
+  /**
+   * Regression test: all feeds shared one log rate limit, so only the first failing feed was
+   * logged.
+   */
   @Test
   void unexpectedExceptionIsLoggedOncePerFeed() {
     Logger log = (Logger) LoggerFactory.getLogger(LocalFeed.class);
@@ -225,7 +234,10 @@ class LocalFeedTest {
     }
   }
 
-  /** A feed whose sink fails by a bug whenever it is asked. */
+  /**
+   * Creates a feed whose sink throws an unexpected exception whenever it is polled for emptied
+   * scopes.
+   */
   private static LocalFeed failing(Feed feed) {
     ScriptedEndpoint endpoint = new ScriptedEndpoint(feed);
     endpoint.bug = new IllegalStateException("a bug");

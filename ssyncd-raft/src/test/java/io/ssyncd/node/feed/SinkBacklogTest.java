@@ -91,7 +91,10 @@ class SinkBacklogTest {
     assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofMillis(200));
   }
 
-  /** A high estimate makes writes start early, so only small writes are left to correct it. */
+  /**
+   * A high estimate of the write time makes writes start early, so only small writes remain to
+   * correct the estimate.
+   */
   @Test
   void smallWritesLowerAnEstimateThatIsTooHigh() {
     write(5_000, 10 * SECOND);

@@ -18,7 +18,10 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** What has to be written from the beginning is not current, though no entry changed it. */
+/**
+ * Tests that a standby's sink that needs a full write counts as lagging, even if no log entry has
+ * changed its records.
+ */
 class StandbyFeedSyncTest {
   private static final Duration LONG = Duration.ofSeconds(10);
 

@@ -161,7 +161,10 @@ class HistoryScanTest {
     assertThat(every.isTruncated()).isTrue();
   }
 
-  /** Services 0x1000 and more are labels: of the service at the position over that. */
+  /**
+   * Treats service and backend IDs of 0x1000 and above as labels (stable IDs) for the position
+   * {@code id % 0x1000}.
+   */
   private static final Aliases LABELS =
       new Aliases() {
         @Override

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** On a clock of the test's own, in milliseconds; it begins below zero, as nanoTime may. */
+/**
+ * Tests the VIP hold-down with a simulated clock. The clock starts below zero, as {@link
+ * System#nanoTime} may.
+ */
 class VipHoldDownTest {
   private final VipHoldDown holdDown =
       new VipHoldDown(Duration.ofMillis(100), Duration.ofSeconds(5));
@@ -34,7 +37,7 @@ class VipHoldDownTest {
     assertThat(followed(true, 0)).isFalse();
     assertThat(followed(false, 30)).isFalse();
     assertThat(followed(false, 200)).isFalse();
-    // And counts for nothing when the address comes to stay.
+    // Having held the VIP briefly does not lengthen the wait when the VIP returns.
     assertThat(followed(true, 300)).isFalse();
     assertThat(followed(true, 400)).isTrue();
   }

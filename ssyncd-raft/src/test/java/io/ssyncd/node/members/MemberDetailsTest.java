@@ -19,7 +19,7 @@ class MemberDetailsTest {
   private static final Instant NOW = Instant.ofEpochSecond(1_795_230_000);
   private static final Duration CONTACT = Duration.ofMillis(200);
 
-  /** A VIP holder whose clock is an hour ahead of the observer's. */
+  /** Returns the details of a VIP holder whose clock is an hour ahead of the local clock. */
   private static MemberDetails details(boolean reachable, Instant startedByItsClock) {
     MemberStatusMessage notice =
         new MemberStatusMessage(

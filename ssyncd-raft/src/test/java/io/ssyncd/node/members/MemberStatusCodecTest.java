@@ -111,7 +111,10 @@ class MemberStatusCodecTest {
         .containsExactly(Map.entry("f1", FarmHealth.Problem.AWAY));
   }
 
-  /** Its digest is of other lines: the same file would look like another. */
+  /**
+   * The first release computed the digest over different lines, so identical configuration files
+   * would appear to differ.
+   */
   @Test
   void ignoresConfigurationDigestsOfTheFirstRelease() {
     byte[] ofTheFirst = {1, 5, 0, 5, 2, 'f', '1', 'a', 'b'};
@@ -121,7 +124,7 @@ class MemberStatusCodecTest {
         .containsExactly(Map.entry("f1", "ab"));
   }
 
-  /** As the first release wrote it. */
+  /** A member status message as the first release encoded it, in hexadecimal. */
   private static final String OF_THE_FIRST_RELEASE =
       "01010008000000000000004d020009494e47455354494e4703000101090001000400080000018bcfe568000a0008"
           + "00000000000000050600030166320700110000000000000046ff00000000000001010800130100000000"

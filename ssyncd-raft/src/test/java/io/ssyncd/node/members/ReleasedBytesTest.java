@@ -20,7 +20,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  * each release encoded, encode the same bytes, and compute the same digests.
  */
 class ReleasedBytesTest {
-  /** The first release's notice ends with a configuration digest that later releases ignore. */
+  /**
+   * The first release's member status message ends with this configuration digest field, which
+   * later releases ignore.
+   */
   private static final String OLD_CONFIGURATION_FIELD = "05" + "0005" + "02" + "6631" + "6162";
 
   /** The same list as the testkit's {@code Releases.all()}, which this module cannot depend on. */

@@ -35,8 +35,9 @@ import java.util.TreeMap;
 import java.util.UUID;
 
 /**
- * Sample log entries, notices and a table, whose encodings a release's {@code bytes.txt} records.
- * Existing samples must not change. Add new ones only for the releases that support them.
+ * Sample log entries, member status messages and replicated state, whose encodings are recorded in
+ * each release's {@code bytes.txt}. Existing samples must not change. Add new ones only for the
+ * releases that support them.
  */
 public final class WireSamples {
   static final String FIRST_RELEASE = "fdf1d37";
@@ -50,7 +51,7 @@ public final class WireSamples {
 
   private final boolean firstRelease;
 
-  /** The samples that a release supports. */
+  /** Creates the samples that the given release supports. */
   WireSamples(String release) {
     firstRelease = release.equals(FIRST_RELEASE);
   }
@@ -66,7 +67,7 @@ public final class WireSamples {
         .forEach((name, hex) -> System.out.println(name + " = " + hex));
   }
 
-  /** Each sample's encoding and the table's digests, in hexadecimal. */
+  /** Returns each sample's encoding and the digests of the replicated state, in hexadecimal. */
   Map<String, String> encodings() throws IOException {
     HexFormat hex = HexFormat.of();
     Map<String, String> encodings = new LinkedHashMap<>();
@@ -90,7 +91,10 @@ public final class WireSamples {
     return new SessionTable(Map.of(SERVICE, new LastEntry()));
   }
 
-  /** The table after all entries. Each scope has one record, because more have no fixed order. */
+  /**
+   * Returns the replicated state after all sample entries. Each scope has only one record, because
+   * the order of records in a snapshot is unspecified.
+   */
   SessionTable table() {
     SessionTable table = emptyTable();
     entries()
@@ -119,7 +123,10 @@ public final class WireSamples {
     return digests.toString();
   }
 
-  /** A minimal notice for each state, and one with all fields. */
+  /**
+   * Returns a minimal member status message for each node state, and one message with all fields
+   * set.
+   */
   Map<String, MemberStatusMessage> notices() {
     Map<String, MemberStatusMessage> notices = new LinkedHashMap<>();
     for (String state :
@@ -167,7 +174,7 @@ public final class WireSamples {
         new TreeMap<>(firstRelease ? Map.of() : Map.of(SERVICE, Bytes.utf8("notice"))));
   }
 
-  /** At least one entry of each type, in the order in which they are applied. */
+  /** Returns at least one log entry of each type, in the order in which they are applied. */
   Map<String, Entry> entries() {
     Map<String, Entry> entries = new LinkedHashMap<>();
     entries.put("start-farm", command(1, new Operation.StartFeed(Feed.farm("f1"))));

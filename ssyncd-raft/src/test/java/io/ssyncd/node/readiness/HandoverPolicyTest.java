@@ -85,7 +85,8 @@ class HandoverPolicyTest {
   }
 
   /**
-   * Each member has a random readiness as a follower, and in half of the cases another as leader.
+   * Each simulated member has a random readiness as a follower. In half of the rounds, it has a
+   * different readiness as the leader.
    */
   @Test
   void leadershipAlwaysSettles() {
@@ -121,7 +122,7 @@ class HandoverPolicyTest {
     return member(ALL.get(random.nextInt(ALL.size())), ALL.get(random.nextInt(ALL.size())));
   }
 
-  /** Members that apply the policy once a simulated second. */
+  /** Simulates a cluster whose members apply the handover policy once per second. */
   private static final class Simulation {
     private final List<MemberReadiness> following;
     private final List<MemberReadiness> leading;
@@ -139,12 +140,12 @@ class HandoverPolicyTest {
       following.forEach(unused -> policies.add(policy(true)));
     }
 
-    /** Models {@code ClusterMemberView.ledRecently}. */
+    /** Returns whether the member gave up leadership less than two seconds ago. */
     private boolean ledRecently(int member) {
       return member == previousLeader && now - handoverNanos < 2 * SECOND;
     }
 
-    /** Returns the number of handovers. */
+    /** Advances the simulation by the given time and returns the number of handovers. */
     int run(int seconds) {
       int handovers = 0;
       for (long end = now + seconds * SECOND; now < end; now += SECOND) {

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The heartbeat file together with the check that keepalived runs on it. */
+/** Tests the heartbeat file together with the check script that keepalived runs on it. */
 class HeartbeatFileTest {
   @TempDir Path directory;
 
@@ -25,7 +25,8 @@ class HeartbeatFileTest {
     heartbeat.renew();
     long beat = Long.parseLong(Files.readString(file).strip());
 
-    // An hour ahead, so that the result does not depend on the speed of this test.
+    // Date the heartbeat an hour ahead, so that the result does not depend on the speed of this
+    // test.
     Files.writeString(file, (beat + 360_000) + "\n");
     assertThat(check(file)).isZero();
     Files.writeString(file, (beat - 100) + "\n");

@@ -43,7 +43,7 @@ public class NotifyFifoTest {
     assertThat(made.waitFor()).isZero();
   }
 
-  /** Both ends are held, as keepalived does. */
+  /** Opens the FIFO for both reading and writing, as keepalived does. */
   public static FileChannel keepalived(Path fifo) throws IOException {
     return FileChannel.open(fifo, StandardOpenOption.READ, StandardOpenOption.WRITE);
   }

@@ -115,7 +115,10 @@ class TrackFileTest {
     assertThat(seen).isEmpty();
   }
 
-  /** On a full disk the old number would stay, and draw the address to a node that is not ready. */
+  /**
+   * On a full disk, the old priority would stay in the track file and attract the VIP to a member
+   * that is not ready.
+   */
   @Test
   void deletesAStaleTrackFileIfALowerValueCannotBeWritten() throws Exception {
     Path file = directory.resolve("ready");
@@ -133,7 +136,10 @@ class TrackFileTest {
     assertThat(track.warning()).isNull();
   }
 
-  /** Otherwise the member would alternate between ready and not ready while the disk is full. */
+  /**
+   * If the warning cleared, the member would alternate between ready and not ready while the disk
+   * is full.
+   */
   @Test
   void theWarningStaysWhileOnlyTheBlockOfTheDeletedFileIsFree() throws Exception {
     int mounted =
@@ -159,7 +165,10 @@ class TrackFileTest {
     }
   }
 
-  /** In /tmp anybody can be there first, and have root write to a file of his choice. */
+  /**
+   * In a directory such as /tmp, any user could plant a symlink and make root overwrite an
+   * arbitrary file.
+   */
   @Test
   void doesNotFollowSymlinksOfOtherUsers() throws Exception {
     Path file = directory.resolve("ready");
@@ -182,7 +191,7 @@ class TrackFileTest {
     assertThat(kept).hasContent("-254");
   }
 
-  /** keepalived would take it for this process's word. */
+  /** keepalived would treat a leftover value in the track file as the state of the new process. */
   @Test
   void startupOverwritesTheValueOfAnEarlierProcess() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {

@@ -22,7 +22,10 @@ class VipRefusalDetectorTest {
     return refusal.reason(told, obstacle, nowNanos);
   }
 
-  /** Returns the reason after the present state has lasted long enough to count. */
+  /**
+   * Returns why keepalived refuses the VIP, after the current VRRP state has lasted long enough to
+   * count.
+   */
   private String settled(int told) {
     String unused = reason(told, Duration.ZERO);
     return reason(told, PATIENCE);
@@ -75,7 +78,10 @@ class VipRefusalDetectorTest {
     assertThat(reason(TrackFile.NOT_READY, Duration.ZERO)).isNull();
   }
 
-  /** Otherwise a host of priority 50 whose Pound was dead once would never be ready again. */
+  /**
+   * If the track file's own effect counted, a host with VRRP priority 50 would never be ready again
+   * after one Pound failure.
+   */
   @Test
   void ignoresTheLowestPriorityThatTheTrackFileCauses() {
     reportState(VrrpState.BACKUP, 50);

@@ -50,7 +50,7 @@ class VipTest {
     assertThat(cluster.f1("a").ingesting()).isTrue();
   }
 
-  /** As after a split of the network, or where keepalived was killed: both said "address here". */
+  /** Two hosts can hold the VIP after a network partition, or after keepalived was killed. */
   @Test
   void allMembersWarnIfTwoHostsHoldTheVip() {
     cluster.addresses.get("a").add(vip);

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The lines are those of keepalived 2.2.7 in these situations. */
+/** Replays the notifications that keepalived 2.2.7 sends in each situation. */
 class VrrpStateTrackerTest {
   private final VrrpStateTracker states = new VrrpStateTracker(List.of());
 
@@ -45,7 +45,8 @@ class VrrpStateTrackerTest {
     startAsMaster("VI_1", "VI_2");
     reportState("VI_1", VrrpState.BACKUP);
     assertThat(states.isAnyMaster()).isTrue();
-    reportState("VI_2", VrrpState.FAULT); // what a reload says of one that is gone
+    // After a reload, keepalived reports FAULT for a removed instance.
+    reportState("VI_2", VrrpState.FAULT);
     assertThat(states.isAnyMaster()).isFalse();
   }
 
@@ -68,7 +69,7 @@ class VrrpStateTrackerTest {
   @Test
   void staleMasterOfAKilledKeepalivedIsForgottenAfterACleanRestart() {
     startAsMaster("VI_1", "VI_2");
-    // Killed, and started with VI_1 alone.
+    // keepalived is killed and restarted with only VI_1.
     reportState("VI_1", VrrpState.BACKUP);
     reportState("VI_1", VrrpState.STOP);
     reportState("VI_1", VrrpState.BACKUP);
@@ -87,7 +88,7 @@ class VrrpStateTrackerTest {
     assertThat(one.statesByInstance()).containsOnlyKeys("VI_1");
   }
 
-  /** With {@code notify_deleted}. */
+  /** keepalived sends DELETED only if {@code notify_deleted} is configured. */
   @Test
   void deletedInstanceIsForgottenAndNotMaster() {
     startAsMaster("VI_1");
@@ -97,7 +98,10 @@ class VrrpStateTrackerTest {
     assertThat(reportState("VI_1", VrrpState.DELETED)).isFalse();
   }
 
-  /** With {@code vrrp_notify_priority_changes}: 2.2.7 takes each instance for a backup then. */
+  /**
+   * With {@code vrrp_notify_priority_changes}, keepalived 2.2.7 reports BACKUP_PRIORITY even for a
+   * master instance.
+   */
   @Test
   void priorityNotificationsDoNotChangeTheMasterState() {
     assertThat(reportState("VI_1", VrrpState.BACKUP_PRIORITY)).isFalse();

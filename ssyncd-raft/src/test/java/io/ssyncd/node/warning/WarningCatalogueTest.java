@@ -47,7 +47,7 @@ class WarningCatalogueTest {
             "data-aside",
             "others-can-change",
             "not-written",
-            // The following are only logged at startup, and never reach the status.
+            // The following warnings are only logged at startup, and never appear in the status.
             "plain-text",
             "files-plain-text",
             "no-key",
@@ -89,7 +89,10 @@ class WarningCatalogueTest {
         .doesNotContain("4711");
   }
 
-  /** The first member of a new cluster has an empty replica, which must not be written. */
+  /**
+   * The first member of a new cluster has an empty replica, so the operator must not be advised to
+   * restore sessions from it.
+   */
   @Test
   void onlyAMemberWithAReplicaIsAdvisedToWriteIt() {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;

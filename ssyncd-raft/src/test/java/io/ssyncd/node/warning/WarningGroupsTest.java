@@ -11,7 +11,10 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class WarningGroupsTest {
-  /** Creates a warning from "code member subject", which is also its text. */
+  /**
+   * Creates a warning from a string of the form "code member subject". The string is also the
+   * warning's text.
+   */
   private static Warning warning(String text) {
     String[] words = text.split(" ", 3);
     return new Warning(words[0], text, Map.of("member", words[1], "subject", words[2]));
@@ -73,7 +76,10 @@ class WarningGroupsTest {
     assertThat(WarningGroups.groupByCause(warnings)).hasSize(2);
   }
 
-  /** Also shows that causes form no cycle, which would overflow the stack. */
+  /**
+   * Also shows that the cause relation between warnings has no cycle, which would overflow the
+   * stack.
+   */
   @Test
   void everyWarningAppearsExactlyOnce() {
     long seed = 32;

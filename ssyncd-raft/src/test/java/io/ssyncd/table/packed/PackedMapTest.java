@@ -13,12 +13,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class PackedMapTest {
-  /** As {@code RecordCodec} has it for HTTP: two numbers, then the byte that counts the key. */
+  /**
+   * The offset of the key's length byte. In an encoded Pound session, the byte follows two 4-byte
+   * IDs.
+   */
   private static final int COUNTED_AT = 8;
 
   private static final int KEYS = 800;
 
-  /** How a hash may treat those who choose the keys. */
+  /** Hash functions that range from well distributed to the worst case for colliding keys. */
   private enum Hashes implements PackedMap.Hash {
     GOOD {
       @Override
@@ -32,7 +35,10 @@ class PackedMapTest {
         return -1;
       }
     },
-    /** The same segment for most, and the same slots for all. */
+    /**
+     * Produces very few distinct hashes, so that most keys share a segment and all keys compete for
+     * the same slots.
+     */
     MOSTLY_ALIKE {
       @Override
       public long of(byte[] from, int at, int length) {
@@ -51,7 +57,7 @@ class PackedMapTest {
   void behavesLikeAHashMapAndViewsAreImmutable(Hashes hashes) {
     PackedMap map = new PackedMap(COUNTED_AT, hashes);
     for (int round = 0; round < 6; round++) {
-      // It fills and empties in turn.
+      // Alternate rounds mostly fill and mostly empty the map.
       int deletes = round % 2 == 0 ? 10 : 90;
       for (int i = 0; i < 2_000; i++) {
         change(map, drawn.below(100) < deletes);
@@ -134,7 +140,10 @@ class PackedMapTest {
     return contents;
   }
 
-  /** Few are looked at to find one, and few are copied to put one: however many there are. */
+  /**
+   * Short segments bound the cost of a lookup and of the copy on each put, regardless of the map's
+   * size.
+   */
   @Test
   void segmentsStayShortWhileTheMapGrows() {
     PackedMap map = new PackedMap(COUNTED_AT);

@@ -6,7 +6,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class SipHashTest {
-  /** By CPython 3.11, which hashes bytes with it: {@code PYTHONHASHSEED=0}, a key of zeros. */
+  /**
+   * The expected hashes come from CPython 3.11 with {@code PYTHONHASHSEED=0}, which hashes bytes
+   * with SipHash and an all-zero key.
+   */
   @ParameterizedTest
   @CsvSource({
     "1, 68a914128e01e473",

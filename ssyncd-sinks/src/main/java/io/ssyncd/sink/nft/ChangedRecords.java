@@ -23,8 +23,8 @@ import java.util.Optional;
 record ChangedRecords(
     Collection<SessionRecord> records, Optional<List<OpaqueKey>> deletedKeys, int unchangedCount) {
   /**
-   * If more than one in this many records changed, listing the entire map is cheaper than
-   * individual lookups.
+   * If the changed records exceed {@code 1 / FULL_SCAN_RATIO} of all records, listing the entire
+   * nftables map is cheaper than looking up each changed key.
    */
   private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
 

@@ -21,8 +21,8 @@ import java.util.stream.Stream;
  */
 final class ElementSample {
   /**
-   * The maximum sample size. The full write that runs every minute repairs losses outside the
-   * sample.
+   * The maximum number of sampled elements. Lost elements outside the sample are repaired by the
+   * full write of the nftables map that runs every minute.
    */
   static final int MAX_SIZE = 4096;
 
@@ -38,7 +38,10 @@ final class ElementSample {
   private OptionalLong generation = OptionalLong.empty();
   private int unverified;
 
-  /** Records the result of a write. */
+  /**
+   * Updates the sample after a write: adds the elements that are now in the nftables map, and drops
+   * the removed keys.
+   */
   void update(Stream<Element> inPlace, Collection<Bytes> removed) {
     removed.forEach(expiryByKey::remove);
     inPlace.limit(MAX_SIZE).forEach(each -> expiryByKey.put(each.key(), each.endMs()));
@@ -50,9 +53,10 @@ final class ElementSample {
   }
 
   /**
-   * Returns whether some elements have not been looked up since the ruleset last changed.
+   * Returns whether some sampled elements have not been looked up since the nftables ruleset last
+   * changed.
    *
-   * @param current see {@link NftMaps#generation}
+   * @param current the ruleset's generation number; see {@link NftMaps#generation}
    */
   boolean isDue(OptionalLong current) {
     if (current.isEmpty() || !current.equals(generation)) {
@@ -62,7 +66,10 @@ final class ElementSample {
     return unverified > 0 && !expiryByKey.isEmpty();
   }
 
-  /** Looks up the next {@code limit} elements, and returns whether one is missing. */
+  /**
+   * Looks up the next {@code limit} sampled elements in the kernel's map, and returns whether any
+   * of them is missing.
+   */
   boolean detectMissingElement(NftMaps maps, MapShape map, int limit) throws IOException {
     long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;
     Map<Bytes, Long> next = new LinkedHashMap<>();

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ElementWriter {
   /**
-   * The number of elements per transaction. A chunk takes a few milliseconds, and the leadership
-   * fence is checked before each.
+   * The number of elements per nftables transaction. A transaction takes a few milliseconds, and
+   * the writer checks before each one that its Raft role still permits the write.
    */
   static final int CHUNK_SIZE = 500;
 
@@ -307,7 +307,8 @@ final class ElementWriter {
       return null;
     }
     if (why == Refusal.Why.FULL) {
-      // Otherwise each remaining element would cost a failed transaction.
+      // Remember that the map is full, because each remaining new element would otherwise cost a
+      // failed transaction.
       isFull = true;
     } else if (why == Refusal.Why.OTHER && ++refusedInARow == MAX_REFUSED_IN_A_ROW) {
       throw new IOException("the kernel refuses to change map " + map.name() + ": " + why);

@@ -59,7 +59,10 @@ final class NftBackendSets {
     return known::contains;
   }
 
-  /** Returns the name of the map's set of backends if that set exists and has no element. */
+  /**
+   * Returns the name of the nftables set that lists the map's valid backends, if that set exists
+   * and is empty.
+   */
   Optional<String> findEmptySet(MapShape map, NftMaps maps) throws IOException {
     String name = setNameFor(map.name());
     Optional<MapShape> set = name == null ? Optional.empty() : maps.find(name);

@@ -28,7 +28,10 @@ final class NftDesiredElements {
   private final ChangedRecords records;
   private final Map<Bytes, Element> byKey;
 
-  /** The keys of the elements that come from xt_recent entries and have no record of their own. */
+  /**
+   * The keys of the elements that were converted from xt_recent entries rather than taken from
+   * replicated nftables records.
+   */
   private final Set<Bytes> convertedKeys = new HashSet<>();
 
   /**
@@ -158,7 +161,10 @@ final class NftDesiredElements {
     return entry.usedMs() < atMs;
   }
 
-  /** Returns whether the deletion of a wanted element was committed after this write began. */
+  /**
+   * Returns whether the given element has been deleted from the replicated state since this write
+   * began.
+   */
   boolean isDeletedMeanwhile(Element wanted, long nowMs) {
     NftEntry entry = NftEntry.of(map, wanted, nowMs);
     return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null

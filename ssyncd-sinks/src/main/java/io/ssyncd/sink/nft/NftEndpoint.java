@@ -27,7 +27,11 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.stream.Stream;
 
-/** Combines the reading and writing of this host's nftables maps with their readiness check. */
+/**
+ * The entry point for replicating this host's nftables maps. It combines the poller that reads the
+ * maps, the writer that restores elements, and the check of whether the host is ready for a
+ * failover.
+ */
 public final class NftEndpoint implements Endpoint {
   /**
    * The readiness check interval when netlink is unavailable. It is longer because each check then

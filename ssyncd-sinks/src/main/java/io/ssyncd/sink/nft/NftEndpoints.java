@@ -20,7 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The factory for the single endpoint that handles all configured nftables maps. */
+/** Creates the {@link NftEndpoint}, which reads and writes all configured nftables maps. */
 public final class NftEndpoints implements EndpointFactory {
   private final NftConfig config;
   private final List<Warning> objections;

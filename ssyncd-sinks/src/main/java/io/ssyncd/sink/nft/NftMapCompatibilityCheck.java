@@ -24,7 +24,10 @@ final class NftMapCompatibilityCheck {
    */
   private static final int TOLERANCE_PERCENT = 1;
 
-  /** The inputs of a check that found no problem. */
+  /**
+   * The map declaration and the digest of its replicated records at the last successful check. The
+   * check is skipped while both stay the same.
+   */
   private record PassedCheck(MapShape map, String digest) {}
 
   private final NftMapScopes scopes;

@@ -30,8 +30,8 @@ final class NftMapSync {
   static final int LOOKUP_COST_RATIO = 5;
 
   /**
-   * How often an element that does not match after the write is read again before it counts as a
-   * mismatch.
+   * The number of times that a written element is read again, if it differs from the expected one,
+   * before it counts as a mismatch.
    */
   private static final int MAX_RECHECKS = 3;
 
@@ -90,7 +90,8 @@ final class NftMapSync {
     if (order.dryRun()) {
       return estimateDryRun();
     }
-    // Read the elements again, and keep those whose client has returned since the first read.
+    // Read the elements to be removed again, and keep those whose client has sent a packet since
+    // the first read.
     writer.refreshFromKernel(dropped);
     dropped.removeIf(
         key -> {
@@ -116,8 +117,8 @@ final class NftMapSync {
   }
 
   /**
-   * Adds the replicated elements that are now in the map to the sample, and removes the deleted
-   * ones from it.
+   * Updates the sample that is used to detect lost elements: adds the replicated elements that are
+   * now in the map, and drops the deleted ones.
    */
   void updateSample(ElementSample sample) {
     sample.update(existing.values().stream().filter(each -> wanted.has(each.key())), dropped);
@@ -185,8 +186,9 @@ final class NftMapSync {
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.isDeletedMeanwhile(each, now)) {
-        // The poller forgets a key once its deletion is committed, so this check must follow the
-        // check of the poller's keys.
+        // The element was deleted from the replicated state during this write. This test must come
+        // after the {@code seenByPoller} test, because the poller forgets a key once its deletion
+        // is committed.
         tally.unchanged(1);
       } else if (!backends.test(each.data())) {
         tally.refused(

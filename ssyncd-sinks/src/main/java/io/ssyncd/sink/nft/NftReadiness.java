@@ -33,12 +33,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks that this host's nftables could serve the replicated farms. The check has its own netlink
- * socket, so that a long write does not delay it, and it reads the ruleset again only after a
- * change.
+ * Checks that this host's nftables rules and maps could serve the replicated farms after a
+ * failover. The check has its own netlink socket, so that a long write does not delay it. The
+ * ruleset is read again only after it has changed.
  *
- * <p>A map is expected if {@code nft.maps} names it literally, or matches it by glob while the
- * cluster has records for it. At least one selected map must exist.
+ * <p>A map must exist if {@code nft.maps} names it literally, or matches it by glob while the
+ * cluster has records for it. At least one map that {@code nft.maps} selects must exist.
  */
 final class NftReadiness implements ReadinessPoller.Check {
   private static final Logger log = LoggerFactory.getLogger(NftReadiness.class);
@@ -55,7 +55,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private boolean unreadable;
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
-  // The following fields cache the nftables ruleset as of this generation number.
+  // The generation number of the nftables ruleset that the following fields cache.
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<TableRules>> rules = new HashMap<>();
@@ -137,8 +137,8 @@ final class NftReadiness implements ReadinessPoller.Check {
       throws IOException {
     boolean hasRecords = mapsWithRecords.contains(map.name());
     if (map.objection().isPresent()) {
-      // A glob may also match static configuration sets. Those are no problem unless they have
-      // records or are named literally.
+      // A glob in {@code nft.maps} may also match static sets that cannot hold sessions. Such a set
+      // is a problem only if it has replicated records or is named literally.
       return hasRecords || config.maps().unfit(otherMapNames(map)).contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())

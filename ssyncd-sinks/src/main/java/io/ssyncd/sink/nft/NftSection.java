@@ -32,7 +32,7 @@ public final class NftSection {
       Pattern.compile("(ip|ip6|inet|arp|bridge|netdev|\\w*[*?][\\w*?]*) " + NAME + " " + NAME);
 
   /**
-   * Matches an xt_recent table pattern that contains {@code 0x*}. The wildcard stands for a
+   * Matches an xt_recent table pattern that contains {@code 0x*}. The wildcard represents a
    * backend's firewall mark in hexadecimal.
    */
   private static final Pattern RECENT = Pattern.compile("[^*?]*0x\\*[^*?]*");

@@ -127,8 +127,8 @@ public final class NftSink implements SessionSink {
   }
 
   /**
-   * Writes the given records and looks up only their keys, because listing a large map takes
-   * seconds.
+   * Writes only the given records into their nftables maps. Only their keys are looked up, because
+   * listing a large map takes seconds.
    */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
@@ -152,7 +152,9 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     MapShape map = in.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
-      return 0; // The poller and the full writes already warn about a missing or unusable map.
+      // Skip a missing or unusable map silently, because the poller and the writes of entire maps
+      // already warn about it.
+      return 0;
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     ChangedRecords only = new ChangedRecords(records, Optional.of(List.of()), 0);
@@ -242,8 +244,8 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.recentConverter(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
-    // Only ssyncd's writes change a follower's map, so writing the changed records is enough. The
-    // periodic request that names no map checks everything.
+    // On a follower only ssyncd changes the map, so standby sync needs to write only the changed
+    // records. A periodic write request that names no map compares all records.
     Map<SessionKey, SessionRecord> held =
         order.routine() && recent.isEmpty() ? ChangedRecords.byKey(records) : Map.of();
     ChangedRecords changed =

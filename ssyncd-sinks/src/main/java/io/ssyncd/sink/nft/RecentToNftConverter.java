@@ -129,8 +129,8 @@ final class RecentToNftConverter {
   }
 
   /**
-   * Returns when the xt_recent entry behind the element was deleted from the replicated state, if
-   * that is known.
+   * Returns when the xt_recent entry that corresponds to the nftables element was deleted from the
+   * replicated state. Empty if no deletion is known.
    */
   OptionalLong droppedAtMs(NftEntry element, TableView cluster) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());

@@ -23,7 +23,7 @@ final class SharedNftConnection implements AutoCloseable {
   private @Nullable NftMaps open;
   private boolean closed;
 
-  /** An operation on the maps that may take a long time. */
+  /** An operation on the nftables maps that may take a long time. */
   @FunctionalInterface
   interface Operation<T> {
     T apply(NftMaps maps) throws IOException, InterruptedException, FencedException;

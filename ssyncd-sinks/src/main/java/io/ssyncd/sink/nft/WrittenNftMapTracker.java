@@ -41,7 +41,10 @@ final class WrittenNftMapTracker {
   private final Map<String, WrittenMap> known = new ConcurrentHashMap<>();
   private long dueNanos = System.nanoTime();
 
-  /** The samples by map name. Guarded by the lock of {@link #maps}. */
+  /**
+   * For each map name, a sample of the written elements that is used to detect lost elements.
+   * Guarded by the lock of {@link #maps}.
+   */
   private final Map<String, ElementSample> samples = new HashMap<>();
 
   /** Maps that lost elements and have not been reported by {@link #pollMapsToRewrite} yet. */
@@ -109,16 +112,17 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Discards all samples, so that a deliberate deletion is not mistaken for a loss. The caller must
-   * hold the lock of {@link #maps}.
+   * Discards the samples of written elements, so that an operator's deletion is not mistaken for
+   * lost elements. The caller must hold the lock of {@link #maps}.
    */
   void forgetSamples() {
     samples.clear();
   }
 
   /**
-   * Checks a follower's maps for lost elements, which the next {@link #pollMapsToRewrite} reports.
-   * Does nothing on a leader, because its deletions are replicated. May be called from any thread.
+   * Checks a follower's nftables maps for lost elements. The next {@link #pollMapsToRewrite}
+   * reports the affected maps. Does nothing on the leader, where missing elements are replicated as
+   * deletions. May be called from any thread.
    */
   void verify() {
     if (polledSinceVerify.getAndSet(false)) {

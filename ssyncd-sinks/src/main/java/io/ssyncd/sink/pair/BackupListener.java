@@ -77,8 +77,9 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * Creates a listener for a host without a Pound configuration. Only sessions that are replicated
-   * by listener and service index can be sent.
+   * Creates a listener for legacy backups on a host without a Pound configuration. It can send only
+   * those sessions whose replicated key consists of Pound's listener and service indexes rather
+   * than a service label.
    */
   public BackupListener(
       BackupListenerConfig config,

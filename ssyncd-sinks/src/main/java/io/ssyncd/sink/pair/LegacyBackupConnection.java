@@ -63,7 +63,12 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
    */
   private volatile long writingSince;
 
-  /** An applied log entry that is queued for sending. Its weight counts towards the queue limit. */
+  /**
+   * An applied log entry that is queued for sending.
+   *
+   * @param weight the amount that the entry counts towards the queue limit: one plus its number of
+   *     mutations
+   */
   private record Change(Entry entry, int weight) {}
 
   LegacyBackupConnection(

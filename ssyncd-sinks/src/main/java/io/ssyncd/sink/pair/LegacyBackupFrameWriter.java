@@ -134,7 +134,9 @@ final class LegacyBackupFrameWriter {
     }
     HttpSession other = positions.findUnderOtherKey(replicated);
     if (other != null) {
-      put(other); // The session was not deleted, but moved to another replicated key.
+      // The client's session still exists under its other key form (service label or index), so
+      // send that session instead of a deletion.
+      put(other);
     } else if (checkEncodable(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, bufferWithSpace());
       counters.countFrame();

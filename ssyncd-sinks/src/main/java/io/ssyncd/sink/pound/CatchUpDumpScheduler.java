@@ -40,7 +40,10 @@ final class CatchUpDumpScheduler {
   private final PoundLink link;
   private final Lock writeLock;
 
-  /** The connection on which a dump is pending. If it is null, no poll is scheduled. */
+  /**
+   * The connection to Pound that still needs a session dump after a write. Null if no dump is
+   * needed, in which case no poll is scheduled.
+   */
   private @Nullable PoundConnection pendingConnection;
 
   private long firstWriteNanos;

@@ -17,8 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the sessions of a farm that may differ between Pound and the replicated state, so that a
- * write need not compare all sessions. Keys may be in the replicated form or in Pound's form.
- * Beyond {@value #MAX_KEYS} keys, all sessions count as dirty. Thread-safe.
+ * write need not compare all sessions. A key may identify its service by label, as the replicated
+ * state does, or by index, as Pound does. Beyond {@value #MAX_KEYS} keys, all sessions count as
+ * dirty. Thread-safe.
  */
 final class DirtySessionKeys {
   static final int MAX_KEYS = 65_536;

@@ -13,14 +13,17 @@ import org.jspecify.annotations.Nullable;
 
 /** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
 final class LostSessions {
-  /** Rewriting this many sessions would use much of the one second that a failover may take. */
+  /**
+   * The number of lost sessions at which a standby rewrites them early. Rewriting this many during
+   * a failover would use much of the one second that a failover may take.
+   */
   private static final int FAILOVER_DELAY_THRESHOLD = 2_000;
 
   private final PoundLink link;
   private final DirtySessionKeys pending;
   private final AtomicInteger count = new AtomicInteger();
 
-  /** The replicated state if this member was a standby at its last write; otherwise null. */
+  /** The replicated state, if the last write to Pound was a standby sync. Null otherwise. */
   private volatile @Nullable TableView standbyTable;
 
   LostSessions(PoundLink link, DirtySessionKeys pending) {
@@ -29,8 +32,8 @@ final class LostSessions {
   }
 
   /**
-   * Resets the count of lost sessions. Call this method just before a write takes the pending
-   * sessions.
+   * Resets the count of lost sessions. Call this method just before a write to Pound drains the
+   * queue of changed sessions.
    */
   void writeStarting(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;
@@ -38,9 +41,9 @@ final class LostSessions {
   }
 
   /**
-   * Queues a session that Pound deleted or did not store. A standby skips a session that has also
-   * expired in the replicated state. Pound expires a minute's worth of sessions at once, and
-   * comparing them all would exhaust the CPU budget for writes.
+   * Queues a session that Pound deleted or did not store, so that the next write restores it. A
+   * standby skips a session that has also expired in the replicated state, because Pound expires a
+   * minute's worth of sessions at once and comparing them all would cost too much CPU time.
    */
   void add(HttpKey key) {
     TableView table = standbyTable;

@@ -157,7 +157,8 @@ public final class PoundEndpoint implements Endpoint {
         known.look();
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // The interrupt means that the endpoint is closing.
+      // Stop polling, because the thread is interrupted only when this endpoint is closing.
+      Thread.currentThread().interrupt();
     }
   }
 
@@ -167,7 +168,8 @@ public final class PoundEndpoint implements Endpoint {
         known.askAgain();
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // The interrupt means that the endpoint is closing.
+      // Skip the retry, because the thread is interrupted only when this endpoint is closing.
+      Thread.currentThread().interrupt();
     }
   }
 
@@ -196,14 +198,20 @@ public final class PoundEndpoint implements Endpoint {
     return sink;
   }
 
-  /** Pound cannot delete sessions; see {@link #resyncAfterDeletion}. */
+  /**
+   * Deletes nothing and returns an empty map, because Pound cannot delete sessions. Calls {@link
+   * #resyncAfterDeletion} instead.
+   */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
     resyncAfterDeletion();
     return Collections.emptySortedMap();
   }
 
-  /** Pound cannot delete sessions; see {@link #resyncAfterDeletion}. */
+  /**
+   * Deletes nothing and returns 0, because Pound cannot delete sessions. Calls {@link
+   * #resyncAfterDeletion} instead if a key belongs to this farm.
+   */
   @Override
   public int forget(Collection<SessionKey> keys) {
     if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
@@ -214,8 +222,8 @@ public final class PoundEndpoint implements Endpoint {
 
   /**
    * Compares Pound with the replicated state again after an operator deleted sessions from the
-   * cluster. Otherwise the next request of such a client would be throttled as a mere refresh, and
-   * its session would not be replicated again.
+   * cluster. Pound still has those sessions, so their next use would otherwise look like a
+   * timestamp update. Such updates are throttled, and the sessions would not be replicated again.
    */
   private void resyncAfterDeletion() {
     if (source.reporting()) {
@@ -325,8 +333,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Runs the scan and always returns READY. The real result is read from {@link
-   * UnmappableSessions#readiness}, because it depends on the current Raft role.
+   * Scans for replicated sessions that this host's Pound would refuse, and always returns READY.
+   * The result of the scan is read from {@link UnmappableSessions#readiness} instead, because it
+   * depends on the current Raft role.
    */
   private Readiness scanUnmappableSessions(TableView table) {
     unmappableSessions.check(table);
@@ -337,7 +346,10 @@ public final class PoundEndpoint implements Endpoint {
     return monitor.check().worseOf(checkConfigurationIsKnown(table));
   }
 
-  /** No session can be written to a Pound whose configuration is unknown. */
+  /**
+   * Reports this member as not ready if the configuration of its Pound is unknown, because no
+   * session can then be written to Pound.
+   */
   private Readiness checkConfigurationIsKnown(TableView table) {
     Optional<Warning> unknown = link.farm().unprepared();
     if (unknown.isPresent()) {

@@ -21,7 +21,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-/** The factory for the endpoints of this host's Pound farms. Thread-safe. */
+/** Creates a {@link PoundEndpoint} for each of this host's Pound farms. Thread-safe. */
 public final class PoundEndpoints implements EndpointFactory {
   private final Function<String, PoundLinkConfig> links;
   private final Map<String, Path> configurations;

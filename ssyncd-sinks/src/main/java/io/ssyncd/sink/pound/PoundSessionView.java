@@ -11,10 +11,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions that Pound is believed to hold. The view combines the last dump, later session
- * events, and the sessions written since the dump, for which Pound sends no events. It saves most
- * writes from needing a dump, whose cost grows with the number of sessions. Only the writing thread
- * uses it, except for {@link #updateFromDump}.
+ * The sessions that Pound is believed to hold. The view combines the last session dump, later
+ * session events, and the sessions written since the dump, for which Pound sends no events. With
+ * this view, most writes need no new dump, whose cost grows with the number of sessions. Only the
+ * writing thread uses this class, except for {@link #updateFromDump}.
  */
 final class PoundSessionView {
   private final Mirror mirror;

@@ -35,26 +35,28 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes missing and outdated sessions into a farm's Pound. A write that an operator requests takes
- * a dump, sends the differences, and verifies them with a second dump. It never takes more than
- * two, because dumps under load have crashed Pound 2.8a.15. If configured, poundctl also verifies
- * the write; see {@link PoundWriteVerifier}. Standby sync compares only changed sessions and
- * usually needs no dump; see {@link PoundSessionView}. A promotion does the same, and verifies in
- * the background; see {@link PromotionReadBack}.
+ * a dump of Pound's sessions, sends the differences, and verifies them with a second dump. A write
+ * never takes more than two dumps, because dumps under load have crashed Pound 2.8a.15. If
+ * configured, poundctl also verifies the write; see {@link PoundWriteVerifier}.
+ *
+ * <p>Standby sync compares only changed sessions and usually needs no dump; see {@link
+ * PoundSessionView}. A promotion does the same, and verifies in the background; see {@link
+ * PromotionReadBack}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
  * because an invalid service index crashes Pound. Pound cannot delete sessions, so those that are
  * not in the replicated state are counted as extra.
  *
  * <p>While Pound processes a written session, it drops its clients' session events. Every write
- * that may have overlapped with traffic is therefore followed by a dump, at the latest by a {@link
- * CatchUpDumpScheduler}.
+ * that may have overlapped with traffic is therefore followed by a dump. {@link
+ * CatchUpDumpScheduler} requests that dump if the write itself did not.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
 
   /**
-   * A dump that is younger than this is reused. This mostly applies to the dump taken right after
-   * connecting.
+   * A dump of Pound's sessions that is younger than this is reused. This mostly applies to the dump
+   * taken right after connecting.
    */
   private static final Duration MAX_DUMP_AGE = Duration.ofSeconds(2);
 
@@ -164,8 +166,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Writes only the given records. A full comparison would also restore sessions that the serving
-   * Pound has deleted, while the replication of those deletions is still delayed.
+   * Writes only the given records to Pound, without comparing the other sessions. A full comparison
+   * would restore sessions that Pound has just deleted, because the replication of such deletions
+   * is delayed.
    */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
@@ -356,11 +359,14 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Returns a dump to compare against, reusing the last one where possible. A dry run, a promotion
-   * and standby sync accept a dump of any age, because later events keep it current. After an
-   * interrupted write Pound sends no events, so standby sync requests a new dump and skips this
-   * write; it must first learn whether Pound has traffic. A write to a serving Pound never requests
-   * a dump if the last one succeeded.
+   * Returns a dump of Pound's sessions to compare with the replicated state, reusing the last dump
+   * where possible.
+   *
+   * <p>A dry run, a promotion and standby sync accept a dump of any age, because later session
+   * events update it. A write to a Pound that serves clients also reuses the last successful dump.
+   *
+   * <p>After an interrupted write, Pound sends no events until the next dump. Standby sync then
+   * requests a dump and skips this write, because it must first learn whether Pound serves clients.
    */
   private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {

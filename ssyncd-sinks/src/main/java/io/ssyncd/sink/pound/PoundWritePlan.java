@@ -86,8 +86,8 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
           && refreshesLeft-- <= 0) {
         upToDateCount++;
       } else if (local != null) {
-        // Two records map to the same Pound key if a session is also replicated under an older key
-        // form. The newer record wins.
+        // Two records map to the same Pound key if a session is replicated both by service label
+        // and, in the older format, by service index. The newer record wins.
         toWrite.merge(local.key(), local, PoundWritePlan::newer);
       }
     }
@@ -98,9 +98,9 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
   }
 
   /**
-   * Returns whether Pound's copy differs only by a timestamp that is less than a quarter of the TTL
-   * behind. That harms only a client that returns in the last quarter of its TTL. Writing every
-   * such refresh of busy sessions would use all of Pound's time.
+   * Returns whether Pound's copy of the session differs only by a timestamp that is less than a
+   * quarter of the TTL behind. Skipping such an update affects only a client that returns in the
+   * last quarter of its TTL. Writing all such updates of busy sessions would overload Pound.
    */
   private static boolean isMinorRefresh(
       HttpSession inPound, HttpSession local, PoundFarm farm, long nowMs) {

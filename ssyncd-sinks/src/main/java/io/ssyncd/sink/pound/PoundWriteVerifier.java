@@ -78,7 +78,8 @@ record PoundWriteVerifier(
     PoundctlListing(String farm, List<HttpSession> written) {
       this.farm = farm;
       for (HttpSession session : written) {
-        // poundctl cannot print longer keys, so they are not checked.
+        // poundctl cannot print keys longer than this limit, so sessions with such keys are not
+        // checked.
         if (session.key().key().length() <= Poundctl.MAX_KEY_BYTES) {
           backends.put(session.key(), NOT_LISTED);
         }

@@ -19,10 +19,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies a promotion's write with a background dump, so that clients do not wait for it. The dump
- * confirms that Pound sends session events, recovers what clients changed during the write, and
- * shows the written sessions. Missing sessions raise a warning and are left to the next write,
- * because Pound may already have traffic.
+ * Verifies the sessions that a new leader wrote to Pound during its promotion. It uses a session
+ * dump in the background, so that clients do not wait. The dump also confirms that Pound sends
+ * session events, and recovers the changes that clients made during the write. Missing sessions
+ * raise a warning and are left to the next write, because Pound may already serve clients.
  */
 final class PromotionReadBack {
   private static final Logger log = LoggerFactory.getLogger(PromotionReadBack.class);

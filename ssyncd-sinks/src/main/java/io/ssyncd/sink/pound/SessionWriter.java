@@ -16,9 +16,9 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Sends sessions to Pound in chunks of complete frames. Writing a session costs Pound about forty
- * times as much as dumping it. Standby sync therefore keeps at most one chunk in flight, because a
- * promotion would have to wait for it. If Pound is serving clients, standby sync also pauses for
- * half of the time.
+ * times as much as dumping it. Standby sync therefore has at most one chunk in flight, because a
+ * promotion must wait until Pound has processed all sent chunks. If Pound is serving clients,
+ * standby sync also pauses after each chunk for as long as the chunk took.
  */
 final class SessionWriter {
   private final Feed feed;
@@ -45,8 +45,8 @@ final class SessionWriter {
   }
 
   /**
-   * Resets {@link #remaining}. Call this method after verification, so that zero remaining sessions
-   * are reported until then.
+   * Marks that no write is in progress. Call this method after the write has been verified, so that
+   * {@link #remainingSessions} reports zero during the verification.
    */
   void writeEnded() {
     remaining = -1;

@@ -42,8 +42,8 @@ final class UnmappableSessions {
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum number of tracked backends per collection. For further backends, only the
-   * comparison of the configuration digests decides.
+   * The maximum number of missing backends that are tracked individually. Any further missing
+   * backend counts as a problem exactly if this host's pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -53,7 +53,10 @@ final class UnmappableSessions {
     }
   }
 
-  /** The inputs of a scan other than the sessions. A change in them triggers a new scan. */
+  /**
+   * The conditions under which the replicated sessions were last scanned. A change in any of them
+   * triggers a new scan.
+   */
   private record Inputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
 
   private final PoundLink link;
@@ -96,7 +99,10 @@ final class UnmappableSessions {
     leadersDigest = digest;
   }
 
-  /** Checks applied mutations; an empty list means that any session may have changed. */
+  /**
+   * Schedules a scan if this host's Pound would refuse one of the newly replicated sessions. An
+   * empty list means that any session may have changed, and always schedules a scan.
+   */
   void onMutationsApplied(List<Mutation> mutations) {
     PoundFarm farm = link.farm().running();
     if (mutations.isEmpty() || farm == null) {
@@ -131,9 +137,9 @@ final class UnmappableSessions {
   }
 
   /**
-   * Returns the result of the last check. Missing backends stop counting as soon as this member
-   * becomes leader; otherwise it would transfer leadership back before the next check. May be
-   * called from any thread.
+   * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
+   * Missing backends are ignored as soon as this member becomes leader, because the member would
+   * otherwise hand leadership back before the next scan. May be called from any thread.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;

@@ -49,7 +49,8 @@ public final class IpForwardingSettings {
     if (isSet(conf.resolve("all/forwarding"))) {
       return true;
     }
-    // For IPv6, an interface's "forwarding" only selects router behaviour.
+    // For IPv6, check the interface's "force_forwarding" setting, because its "forwarding" setting
+    // only selects router behaviour.
     String setting = family == Family.IPV6 ? "force_forwarding" : "forwarding";
     try (DirectoryStream<Path> interfaces = Files.newDirectoryStream(conf)) {
       for (Path each : interfaces) {

@@ -15,8 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a readiness check periodically on its own thread, so that the node's thread only reads the
- * latest result. The thread starts with the first call of {@link #get}. Thread-safe.
+ * Runs a failover readiness check periodically on its own thread, so that callers only read the
+ * latest result and never block. The thread starts with the first call of {@link #get}.
+ * Thread-safe.
  *
  * <p>A new problem is reported once two consecutive checks have found one, because a firewall
  * reload is often not atomic. A recovery is reported at once.

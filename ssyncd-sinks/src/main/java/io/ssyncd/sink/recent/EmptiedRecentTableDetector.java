@@ -82,7 +82,8 @@ final class EmptiedRecentTableDetector {
       // A missing table is not reported now. It will be found empty when it is re-created.
       return false;
     } catch (IOException e) {
-      // The next write hits the same error and reports it.
+      // Log only at debug level, because the next write to the table hits the same error and
+      // reports it.
       log.debug(
           "Cannot check whether the xt_recent table {} is empty: {}", table.name(), e.toString());
       return false;

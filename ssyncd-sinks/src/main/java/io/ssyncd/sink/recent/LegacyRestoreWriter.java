@@ -15,8 +15,8 @@ import java.nio.ByteBuffer;
  */
 final class LegacyRestoreWriter extends StockRecentWriter {
   /**
-   * The default of {@code ip_pkt_list_tot} in the kernels for which the legacy restore command was
-   * written.
+   * The maximum number of timestamps sent per entry. It equals the default of {@code
+   * ip_pkt_list_tot} in the kernels for which the legacy restore command was written.
    */
   static final int MAX_STAMPS = 20;
 

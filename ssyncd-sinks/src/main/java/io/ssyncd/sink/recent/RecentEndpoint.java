@@ -24,8 +24,9 @@ import java.util.SortedMap;
 import java.util.function.Predicate;
 
 /**
- * Combines the reading and writing of this host's xt_recent tables with their shared row cache and
- * readiness check.
+ * The entry point for replicating this host's xt_recent tables. It combines the poller that reads
+ * the tables, the writer that restores entries, their shared row cache, and the check of whether
+ * the host is ready for a failover.
  */
 public final class RecentEndpoint implements Endpoint {
   private final RecentSource source;

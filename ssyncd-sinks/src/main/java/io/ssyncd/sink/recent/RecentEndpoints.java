@@ -15,7 +15,7 @@ import io.ssyncd.source.recent.RecentConfig;
 import java.util.List;
 import java.util.Map;
 
-/** The factory for the single endpoint that handles all configured xt_recent tables. */
+/** Creates the {@link RecentEndpoint}, which reads and writes all configured xt_recent tables. */
 public final class RecentEndpoints implements EndpointFactory {
   private final RecentConfig config;
 

@@ -81,8 +81,9 @@ final class RecentFarmClientIndex {
   }
 
   /**
-   * Returns the table's name without the mark's digits, which is the same for all tables of a farm.
-   * Empty if the name does not have the form {@code _FARM_0xMARK...}.
+   * Returns the table's name without the digits of the backend's firewall mark, which gives the
+   * same string for all tables of a farm. Empty if the name does not have the form {@code
+   * _FARM_0xMARK...}.
    */
   static Optional<String> farmKeyOf(String table) {
     int mark = table.startsWith("_") ? table.lastIndexOf(MARK) : -1;

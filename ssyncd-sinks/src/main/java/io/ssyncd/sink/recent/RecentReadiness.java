@@ -32,13 +32,17 @@ import java.util.regex.Pattern;
 final class RecentReadiness implements ReadinessPoller.Check {
   private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
 
-  /** The minimum time that the leader is given to replicate an eviction from its own table. */
+  /**
+   * The minimum time to wait for the leader to replicate the evictions from its own full table,
+   * before this host's table is judged too small.
+   */
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * An entry that did not fit into the table.
+   * A replicated entry that exceeds the capacity of this host's xt_recent table.
    *
-   * @param confirmed whether the leader kept it, which proves that its table is larger
+   * @param confirmed whether the entry stayed replicated, which proves that the leader's table is
+   *     larger
    */
   private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
@@ -132,9 +136,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns whether the leader keeps more entries than this host's table can hold. If the leader's
-   * table is equally small and full, the replicated state also has excess entries, but only until
-   * the leader scans its table again. One millisecond per entry is allowed for that scan.
+   * Returns whether this host's xt_recent table is smaller than the leader's and cannot hold the
+   * replicated entries. A brief excess is tolerated, because a full table on the leader also causes
+   * one until the leader's next scan replicates its evictions. The tolerated time is one
+   * millisecond per entry of capacity.
    */
   private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);

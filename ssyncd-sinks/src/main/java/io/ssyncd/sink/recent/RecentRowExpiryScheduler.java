@@ -28,20 +28,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes rows from a stock kernel when their entries expire. A stock kernel records the time of
- * the write, so its rules would otherwise match a row for a full extra lifetime. If a policy sets a
- * lifetime, a row is removed within half a second after its original expiry, and never before. The
- * delay is longer if reading the tables would otherwise take more than 10% of the time. A row stays
- * if a packet refreshed it or the replicated entry is newer.
+ * Removes written rows from the xt_recent tables when their entries expire, on kernels that cannot
+ * restore timestamps. Such a kernel records the time of the write, so its rules would otherwise
+ * match a row for a full extra lifetime. If a policy sets a lifetime, a row is removed within half
+ * a second after its original expiry, and never before. The delay is longer if reading the tables
+ * would otherwise take more than 10% of the time. A row stays if a packet refreshed it or the
+ * replicated entry is newer.
  *
  * <p>There is no separate queue. Pending removals are derived from the rows that this member wrote;
  * see {@link KernelTable#stampedUntil}. A second write therefore does not postpone a removal, a
  * destroyed table cancels its removals, and leadership does not matter. Rows from before a daemon
- * restart are tracked once the next write finds them; see {@link RecentWritePlan#adopted}. A
- * promotion always writes.
+ * restart are tracked once the next write finds them, at the latest during a promotion; see {@link
+ * RecentWritePlan#adopted}.
  *
- * <p>A packet that arrives between the check of a row and its removal is lost to the table, so its
- * client is treated as expired. Thread-safe.
+ * <p>If a packet refreshes a row between the row's check and its removal, the row is still removed.
+ * Thread-safe.
  */
 final class RecentRowExpiryScheduler implements AutoCloseable {
   /**
@@ -139,7 +140,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     try {
       sweep();
     } catch (InterruptedException e) {
-      // The interrupt means that the scheduler was closed, so no further sweep is scheduled.
+      // The thread is interrupted only when this scheduler is closed, so no further sweep will run.
       Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
       log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);

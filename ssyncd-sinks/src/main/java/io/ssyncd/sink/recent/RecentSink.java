@@ -30,15 +30,15 @@ import java.util.stream.Collectors;
 
 /**
  * Writes missing and outdated entries into this host's xt_recent tables, oldest first, and verifies
- * them. A write never flushes a table. Rows that are not in the replicated state are kept and
- * counted as extra, with two exceptions: the oldest rows of a full table, and rows that this member
- * wrote and no packet has touched since.
+ * them. A write never flushes a table. Rows that are not in the replicated state normally stay and
+ * are counted as extra; {@link RecentWritePlan} decides the exceptions.
  *
- * <p>With the restore command, the kernel keeps all of an entry's data. A stock kernel can only
- * record that an address was seen now, and every report notes that. An entry is then written as one
- * hit, unless the table's policy replays its hits. If the policy sets a lifetime, expired entries
- * are refused, and the others are removed when they expire; see {@link RecentRowExpiryScheduler}.
- * If a client is in several tables of one farm, only the most recent entry is written.
+ * <p>With the patched kernel module's restore command, the kernel keeps all of an entry's data. The
+ * stock module can only record that an address was seen now, and every write report mentions this
+ * limit. An entry is then written as one hit, unless the table's policy replays its hits. If the
+ * policy sets a lifetime, expired entries are refused, and the others are removed when they expire;
+ * see {@link RecentRowExpiryScheduler}. If a client is in several tables of one farm, only the most
+ * recent entry is written.
  */
 public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;

@@ -85,8 +85,8 @@ final class RecentTableWrite {
   }
 
   /**
-   * Caches the rows that an aborted write had already written, so that they are still recognized as
-   * this member's own.
+   * Caches the rows that were written before the write was aborted, so that they are later
+   * recognized as written by ssyncd rather than by packets.
    */
   private void recordPartialWrite(Exception end) {
     boolean unused = Thread.interrupted();

@@ -187,8 +187,9 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Makes the kernel table authoritative from the leader's first write until the end of its term.
-   * Standby sync writes do not count.
+   * After a write by the leader, marks the kernel table as authoritative until the end of the term,
+   * so that rows deleted from it are replicated as deletions. Does nothing after a standby sync
+   * write.
    */
   private void markAuthoritativeIfLeader(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {

@@ -63,8 +63,8 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns the up-to-date entries whose rows an earlier run of this daemon wrote. Those rows are
-   * not cached yet, and no packet created them.
+   * Returns the up-to-date entries whose kernel rows were written by an earlier run of this daemon
+   * and are not cached yet.
    */
   List<PlannedEntry> adopted() {
     return adopted;

@@ -16,8 +16,8 @@ import java.util.function.BiConsumer;
  */
 class StockRecentWriter implements EntryWriter {
   /**
-   * The number of entries per batch. A batch takes about a millisecond, and the leadership fence is
-   * checked before each.
+   * The number of entries per batch. A batch takes about a millisecond, and the caller checks
+   * before each one that its Raft role still permits the write.
    */
   static final int CHUNK_SIZE = 512;
 

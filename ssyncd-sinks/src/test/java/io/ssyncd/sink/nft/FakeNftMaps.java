@@ -20,32 +20,41 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/** Maps that are made up, and refuse what the kernel refuses. */
+/** Simulates nftables maps in memory, and rejects the same writes as the kernel. */
 final class FakeNftMaps implements NftMaps {
   private final Map<String, MapShape> shapes = new TreeMap<>();
   private final Map<String, Map<Bytes, Element>> elements = new TreeMap<>();
 
-  /** How many elements each write had. */
+  /** The number of elements that each write tried to add, in call order. */
   final List<Integer> writes = new ArrayList<>();
 
   int lists;
 
-  /** The elements that a listing omits, as the kernel's listings do while elements expire. */
+  /**
+   * Selects the elements to omit from map listings. The kernel's listings can omit live elements
+   * while other elements expire.
+   */
   Predicate<Element> omitted = element -> false;
 
-  /** What happens just before a write. */
+  /** A hook that runs at the start of each write. */
   Runnable before = () -> {};
 
-  /** What happens after it, before the writer hears of it. */
+  /** A hook that runs after each successful write, before the write returns. */
   Runnable after = () -> {};
 
-  /** By so much the next write is late: it takes as long, and what is left counts from its end. */
+  /**
+   * Delays the next successful write by this many milliseconds. The written elements expire later
+   * by the same amount.
+   */
   long lateMs;
 
-  /** Whether a refusal names its element. Older kernels do not. */
+  /**
+   * Whether the error for a rejected write identifies the offending element. Older kernels do not
+   * identify it.
+   */
   boolean namesRefusedElements = true;
 
-  /** The elements that the kernel rejects as invalid. */
+  /** Selects the elements that the simulated kernel rejects as invalid. */
   Predicate<Element> invalid = element -> false;
 
   private List<Refusal> refusal(Bytes key, Why why) {
@@ -62,7 +71,7 @@ final class FakeNftMaps implements NftMaps {
     elements.remove(map);
   }
 
-  /** The elements of a map, as packets see them. */
+  /** Removes the expired elements from the named map and returns its mutable contents. */
   Map<Bytes, Element> liveElements(String map) {
     Map<Bytes, Element> its = elements.get(map);
     its.values().removeIf(each -> each.endMs() != 0 && each.endMs() <= System.currentTimeMillis());
@@ -132,6 +141,6 @@ final class FakeNftMaps implements NftMaps {
 
   @Override
   public void close() {
-    // Nothing to let go of.
+    // The in-memory maps hold no resources.
   }
 }

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A client that a packet brought into the map of one balancer, and the map of the next one. */
+/**
+ * Tests that an nftables map element created by a real packet on the leader is replicated to the
+ * follower's map.
+ */
 @Tag("long")
 class NftEndpointTest {
   private static final Scope MAP = new Scope(Kind.NFT, "inet shop clients");

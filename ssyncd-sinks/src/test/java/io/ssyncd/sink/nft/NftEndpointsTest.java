@@ -15,7 +15,9 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What is told of a record. */
+/**
+ * Tests how the key, backend and remaining time of an nftables record are displayed to operators.
+ */
 class NftEndpointsTest {
   private static final FieldTypes BOTH =
       new FieldTypes(List.of(FieldType.IPV4_ADDR, FieldType.IPV4_ADDR, FieldType.INET_SERVICE));

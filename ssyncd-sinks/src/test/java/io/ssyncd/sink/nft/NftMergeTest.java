@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Merging between the nftables maps of three network namespaces, with real packets. Each host gives
- * its new clients its own mark: a, b or c.
+ * Tests that the leader merges nftables elements forwarded by followers, using three network
+ * namespaces and real packets. Each host gives new clients its own packet mark: 0xa, 0xb or 0xc.
  */
 @Tag("long")
 class NftMergeTest {
@@ -89,7 +89,10 @@ class NftMergeTest {
     }
   }
 
-  /** The mark of a client in a member's kernel; empty if it has no element there. */
+  /**
+   * Returns the client's packet mark in the member's nftables map, or an empty string if the map
+   * has no element for the client.
+   */
   private String mark(String member, String client) throws Exception {
     String listing = hosts.get(member).run("nft", "list map inet shop clients");
     Matcher element = Pattern.compile(Pattern.quote(client) + " [^:]*: 0x0*(\\w)").matcher(listing);

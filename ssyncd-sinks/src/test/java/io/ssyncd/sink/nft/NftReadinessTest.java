@@ -34,7 +34,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The shipped example farm in the real kernel. */
+/**
+ * Tests the failover readiness check against the real kernel, with the rules from
+ * deploy/examples/nftables-farm.nft.
+ */
 class NftReadinessTest {
   private static final String RULES =
       Path.of("../deploy/examples/nftables-farm.nft").toAbsolutePath().toString();
@@ -246,7 +249,9 @@ class NftReadinessTest {
         new WriteOrder(cluster.table(), map, false, false, WriteOrder.Fence.NONE, true);
     try (NftEndpoint standby = new NftEndpoint(config(Map.of(), CLIENTS4), this::open)) {
       assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(300);
-      host.call(() -> standby.readiness(cluster.table())); // Its thread inherits the namespace.
+      // The readiness call above starts a polling thread, which inherits the test's network
+      // namespace.
+      host.call(() -> standby.readiness(cluster.table()));
 
       host.run("nft", "flush map " + CLIENTS4);
       await().until(() -> standby.sink().emptied().equals(map));

@@ -28,7 +28,10 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
 
-/** A sink on maps that are made up: one of clients to marks, of two minutes. */
+/**
+ * Provides an nftables sink on a simulated kernel. The kernel has one map from client addresses to
+ * packet marks, with a timeout of two minutes.
+ */
 abstract class NftSinkFixture {
   static final String CLIENTS = "inet shop clients";
   static final long TIMEOUT_MS = 120_000;
@@ -86,23 +89,26 @@ abstract class NftSinkFixture {
         now + leftMs - TIMEOUT_MS);
   }
 
-  /** The cluster holds an element that has so much time left. */
+  /** Adds an element that expires in {@code leftMs} milliseconds to the replicated state. */
   void replicateElement(String address, int mark, long leftMs) throws Exception {
     cluster.apply(new Mutation.Put(session(address, mark, leftMs).toRecord()));
   }
 
-  /** The cluster lets go of it, just now. */
+  /** Deletes the client's element from the replicated state. */
   void deleteReplicatedElement(String address) throws Exception {
     cluster.apply(new Mutation.Delete(session(address, 0, 0).toRecord().key()));
   }
 
-  /** A table of xt_recent saw a client so long ago. */
+  /** Adds an xt_recent entry, last seen {@code agoMs} milliseconds ago, to the replicated state. */
   void replicateRecentEntry(String table, String address, long agoMs) throws Exception {
     cluster.apply(
         new Mutation.Put(new RecentEntry(new RecentKey(table, address(address)), 64, now - agoMs)));
   }
 
-  /** Packets have made an element here that has so much time left. */
+  /**
+   * Adds an element that expires in {@code leftMs} milliseconds to the simulated kernel, as a
+   * packet would.
+   */
   Element putInKernel(String address, int mark, long leftMs) throws Exception {
     Element made = session(address, mark, leftMs).element(clients);
     kernel.liveElements(CLIENTS).put(made.key(), made);

@@ -20,7 +20,10 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** What goes into a map, what stays, and what is said of it. */
+/**
+ * Tests which elements the sink writes to, keeps in and removes from an nftables map, and what the
+ * sink reports.
+ */
 class NftSinkTest extends NftSinkFixture {
   @Test
   void writesMissingOrOlderElementsWithRemainingTimeout() throws Exception {
@@ -130,7 +133,8 @@ class NftSinkTest extends NftSinkFixture {
     kernel.before =
         () -> {
           if (times.getAndIncrement() == 0) {
-            kernel.liveElements(CLIENTS).clear(); // its time was over
+            // Clearing the map above simulates the expiry of the existing element.
+            kernel.liveElements(CLIENTS).clear();
             kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x201, 120_000));
             kernel.liveElements(CLIENTS).putAll(packets("10.0.0.3", 0x201, 10_000));
           }
@@ -266,7 +270,7 @@ class NftSinkTest extends NftSinkFixture {
         .get(0);
   }
 
-  /** A follower's map of many clients is not read for each of them that comes. */
+  /** Listing a large map for every new client would be too expensive on a follower. */
   @Test
   void standbySyncWritesOnlyChangedElementsWithoutListingMap() throws Exception {
     for (int i = 1; i <= 100; i++) {

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Writes into maps of the kernel, while others change them. */
+/** Tests writes to real nftables maps, including maps that change during the write. */
 @Tag("long")
 class RealMapsTest {
   private static final long TIMEOUT_MS = 120_000;
@@ -96,7 +96,9 @@ class RealMapsTest {
     return Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt(number).array());
   }
 
-  /** The cluster holds a client that was seen so long ago. */
+  /**
+   * Adds an element for a client last seen {@code agoMs} milliseconds ago to the replicated state.
+   */
   private NftEntry replicateElement(MapShape map, int client, int mark, long agoMs) {
     NftEntry entry =
         new NftEntry(
@@ -166,7 +168,10 @@ class RealMapsTest {
     assertThat(sink.warnings()).extracting("code").containsExactly("nft-map-full");
   }
 
-  /** Packets refresh clients, send them to other backends and bring new ones, all the while. */
+  /**
+   * A second thread simulates packets that add clients, refresh them and move them to another
+   * backend throughout the write.
+   */
   @Test
   void losesNoElementsWhenPacketsUpdateMapDuringWrite() throws Exception {
     MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
@@ -204,7 +209,8 @@ class RealMapsTest {
     System.out.println(packets + " packets; " + report);
     assertThat(report.complete()).isTrue();
     assertThat(report.applied() + report.unchanged() + report.expired()).isEqualTo(clients);
-    // On a slow host the oldest elements are expiring by now, and a listing would omit live ones.
+    // Look the elements up by key. On a slow host the oldest elements are expiring by now, which
+    // makes the kernel omit live elements from a listing.
     Map<Bytes, Element> there = new HashMap<>();
     for (Element each : kernel.get(map, held.stream().map(Element::key).toList())) {
       there.put(each.key(), each);
@@ -222,7 +228,10 @@ class RealMapsTest {
         .isEmpty();
   }
 
-  /** What an update does, in the one way that a program can: the end is a life from now. */
+  /**
+   * Imitates the nftables {@code update} statement by replacing the client's element with one that
+   * has the full timeout.
+   */
   private static void packet(NftMaps maps, MapShape map, Bytes client, Map<Bytes, Long> seen)
       throws Exception {
     long end = System.currentTimeMillis() + TIMEOUT_MS;

@@ -16,7 +16,10 @@ import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The clients of a farm that had iptables, in maps. */
+/**
+ * Tests that xt_recent entries are written to nftables maps when a farm migrates from iptables to
+ * nftables.
+ */
 class RecentToNftConverterTest extends NftSinkFixture {
   private static final String CLIENTS6 = "inet shop clients6";
   private static final String A = "_shop_0x200_sessions";

@@ -17,7 +17,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Writes to a kernel whose errors do not name the refused element. */
+/**
+ * Tests writes to nftables maps on older kernels, whose errors do not identify the rejected
+ * element.
+ */
 class UnnamedRefusalTest extends NftSinkFixture {
   private final List<Element> wanted =
       IntStream.range(0, 2 * ElementWriter.CHUNK_SIZE).mapToObj(i -> element(i, 60_000)).toList();

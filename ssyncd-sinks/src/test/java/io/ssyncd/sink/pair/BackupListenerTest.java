@@ -44,7 +44,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Old backups, as doubles of them see us. */
+/**
+ * Tests the listener that replicates records to backups running the legacy C++ ssyncd. The backups
+ * are simulated.
+ */
 @Tag("long")
 class BackupListenerTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -118,7 +121,7 @@ class BackupListenerTest {
         new RecentKey("T1", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) last)), 64, stamps);
   }
 
-  /** It stayed connected to a node that did not lead any more. */
+  /** Otherwise a legacy backup would stay connected to a member that is no longer the leader. */
   @Test
   void closesConnectionAcceptedWhileListenerWasClosing() throws IOException {
     InetAddress host = InetAddress.getByName(HOST);
@@ -160,7 +163,9 @@ class BackupListenerTest {
     until(() -> listener.figures().connected() == 0);
   }
 
-  /** It was deleted everywhere but there. */
+  /**
+   * A session purged by an operator must also be deleted on backups that run the legacy C++ ssyncd.
+   */
   @Test
   void propagatesPurgeToLegacyBackups() {
     put(session(0, "forget", 1));
@@ -210,7 +215,10 @@ class BackupListenerTest {
         seconds * 1000);
   }
 
-  /** This host's Pound: one listener whose service {@code 0xaaaa0003} is at position 3. */
+  /**
+   * Simulates a local Pound with one listener, where the service with the stable identifier (label)
+   * {@code 0xaaaa0003} is at position 3 in the configuration.
+   */
   private static final class FakePositionMapping implements HostRecords {
     volatile boolean known = true;
 
@@ -253,7 +261,10 @@ class BackupListenerTest {
     }
   }
 
-  /** The leader puts it under its label, and then deletes what is there by position. */
+  /**
+   * To convert a session, the leader adds a record keyed by the service's stable identifier
+   * (label), and then deletes the record keyed by the service's position.
+   */
   @Test
   void legacyBackupKeepsSessionWhenItIsConvertedToLabels() {
     put(session(3, "a", 1));
@@ -274,7 +285,10 @@ class BackupListenerTest {
     }
   }
 
-  /** A leader may serve old backups before its Pound has come. */
+  /**
+   * A legacy backup may connect before the leader's Pound has started, when the service positions
+   * are still unknown.
+   */
   @Test
   void sendsLabelledSessionsOncePositionsAreKnown() {
     places.known = false;
@@ -326,7 +340,7 @@ class BackupListenerTest {
     }
   }
 
-  /** Says hello and reads nothing. */
+  /** A legacy backup that can send the handshake but never reads from its socket. */
   private final class NonReadingBackup implements AutoCloseable {
     private final Socket socket = new Socket();
 

@@ -22,8 +22,8 @@ class LegacyBackupConnectionTest {
   private static final byte[] HELLO = ProtocolCaptures.bytes("50");
 
   /**
-   * Once it was told of everything it counted as one that had said no hello yet, and ten seconds
-   * after it had said anything more it was cut off.
+   * Regression test: after the initial full transfer, further data from the backup must not
+   * re-enable the ten-second handshake timeout.
    */
   @Test
   @Timeout(60)
@@ -45,13 +45,19 @@ class LegacyBackupConnectionTest {
     assertThat(link.disconnectReason(Long.MAX_VALUE)).isNull();
   }
 
-  /** Says one thing, and the next when everything was told. */
+  /**
+   * A socket that delivers the handshake at once, and further input only after the connection has
+   * sent the full state.
+   */
   private static final class ScriptedSocket extends Socket {
     final List<Integer> timeouts = new ArrayList<>();
     private final Deque<byte[]> says = new ArrayDeque<>();
     private final CountDownLatch asked = new CountDownLatch(1);
 
-    /** One write may have begun before, and one tells. */
+    /**
+     * Counts three writes. The first may have begun before the backup's request and the second
+     * sends the state, so the third proves that the state was sent.
+     */
     private final CountDownLatch told = new CountDownLatch(3);
 
     ScriptedSocket(byte[]... says) {

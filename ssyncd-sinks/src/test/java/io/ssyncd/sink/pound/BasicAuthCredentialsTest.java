@@ -29,7 +29,10 @@ class BasicAuthCredentialsTest {
     assertThat(isCredentials(key)).isFalse();
   }
 
-  /** A key that is hidden without need is found by its name alone. */
+  /**
+   * Keys that look like credentials are hidden from operators, so a false positive would make an
+   * ordinary session harder to find.
+   */
   @Test
   void doesNotMistakeRandomSessionIdsForCredentials() {
     Random random = new Random(13);

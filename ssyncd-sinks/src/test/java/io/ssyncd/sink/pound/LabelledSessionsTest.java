@@ -22,7 +22,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** Sessions that carry labels, from one Pound into the table and from there into another. */
+/**
+ * Tests replication between two Pound proxies when sessions identify their service and backend by
+ * stable identifiers (labels) instead of by position in the configuration.
+ */
 class LabelledSessionsTest extends PoundFixture {
 
   private Map<HttpKey, HttpSession> replicated() {
@@ -31,7 +34,7 @@ class LabelledSessionsTest extends PoundFixture {
         .collect(Collectors.toMap(HttpSession::key, session -> session));
   }
 
-  /** Another Pound, whose file has these services in this order. */
+  /** Writes the Pound configuration for the given farm and starts a simulated Pound with it. */
   private PoundSimulator pound(Farm farm) throws Exception {
     write(farm);
     return closeAfterTest(
@@ -120,13 +123,13 @@ class LabelledSessionsTest extends PoundFixture {
     assertThat(standby.unprepared().orElseThrow().code()).isEqualTo("renamed-service");
     assertThat(write(standby).missing()).containsOnlyKeys("renamed-service");
 
-    nowS.addAndGet(400); // more than any TTL of the farm
+    nowS.addAndGet(400); // The 400 seconds added above exceed every session TTL in the farm.
     awaitWithTimeout().until(() -> standby.readiness(table).orElseThrow().equals(Readiness.READY));
     assertThat(standby.unprepared()).isEmpty();
     assertThat(write(standby).missing()).isEmpty();
   }
 
-  /** As while the members are upgraded one by one. */
+  /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
   void writesNewerRecordWhenSessionHasBothLabelAndPositionKeys() throws Exception {
     PoundSimulator pound = pound(named());
@@ -250,8 +253,8 @@ class LabelledSessionsTest extends PoundFixture {
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     endpoint.source().start(log);
-    // The start and the end of the first dump each trigger a comparison. If both run after the
-    // start, the uncommitted refresh is offered twice, so do not wait for an exact count.
+    // Starting the source and completing Pound's first session dump each trigger a resync. The
+    // uncommitted refresh may therefore be queued twice, so do not wait for an exact count.
     awaitWithTimeout().until(() -> !log.waiting.isEmpty());
 
     log.readsLabels = true;
@@ -261,14 +264,20 @@ class LabelledSessionsTest extends PoundFixture {
     assertThat(replicatedSession("anna").lastAccessMs()).isEqualTo(nowS.get() * 1000);
   }
 
-  /** Commits what waits just before it takes a deletion, which then waits itself. */
+  /**
+   * An ingest queue that commits all pending changes just before it accepts a deletion. The
+   * deletion then stays pending.
+   */
   private static final class InFlightBatchIntake implements Intake {
     final MapTable table;
     final List<Mutation> waiting = new CopyOnWriteArrayList<>();
     volatile boolean readsLabels;
     private volatile boolean deleted;
 
-    /** Whether the source has compared all since: its worker asks for the next time. */
+    /**
+     * Whether the source has finished the resync that queued a deletion. Set when the source next
+     * queries label support.
+     */
     volatile boolean compared;
 
     InFlightBatchIntake(MapTable table) {
@@ -305,7 +314,10 @@ class LabelledSessionsTest extends PoundFixture {
     public void replaced() {}
   }
 
-  /** Keeps the last change of each key, as the node does until the log has taken it. */
+  /**
+   * An ingest queue that keeps only the latest change for each key, as the daemon does until it
+   * proposes the changes to the Raft log.
+   */
   private record CoalescingIntake(MapTable table, Map<Object, Mutation> waiting) implements Intake {
     @Override
     public boolean offer(Mutation mutation) {

@@ -17,7 +17,10 @@ import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What operators disable in a leader's Pound, by what stands in for Pound's own tool. */
+/**
+ * Tests that services and backends disabled in the leader's Pound are also disabled on standbys. A
+ * shell script simulates poundctl.
+ */
 @Tag("long")
 class MaintenanceTest extends PoundFixture {
   private static final String ACTIVE =
@@ -176,7 +179,10 @@ class MaintenanceTest extends PoundFixture {
     assertThat(maintenance.warning()).isEmpty();
   }
 
-  /** It was disabled while nobody heard of it: this host served without a majority. */
+  /**
+   * An operator may disable a service while the host serves without a quorum, so the change is not
+   * yet replicated.
+   */
   @Test
   void manuallyDisabledServiceStaysDisabledAfterAnotherWrite() throws Exception {
     pound();

@@ -20,7 +20,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** A table that is a map. */
+/** A simple view of the replicated state, backed by an in-memory map. */
 final class MapTable implements TableView {
   private final Map<SessionKey, SessionRecord> records = new ConcurrentHashMap<>();
 
@@ -50,7 +50,7 @@ final class MapTable implements TableView {
     return Map.copyOf(records);
   }
 
-  /** When operators dropped records, by key. */
+  /** The time in epoch milliseconds at which an operator purged or cleared each key. */
   final Map<SessionKey, Long> dropped = new ConcurrentHashMap<>();
 
   @Override

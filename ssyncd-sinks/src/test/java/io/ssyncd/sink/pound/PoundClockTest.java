@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** The clock of a balancer, and of its Pound with it, is set while sessions of 300 s are in use. */
+/**
+ * Tests steps of the wall clock that the daemon and Pound share, while sessions with a TTL of 300
+ * seconds are in use.
+ */
 class PoundClockTest extends PoundFixture {
   private static final long HOUR_S = 3600;
 
@@ -27,7 +30,7 @@ class PoundClockTest extends PoundFixture {
     return started(endpoint(config().withClock(clock)));
   }
 
-  /** Two other members, whose clocks are right and stay so. */
+  /** Starts an endpoint as if the cluster had two other members whose clocks are always correct. */
   private PoundEndpoint startedInACluster() {
     long rightMs = nowS.get() * 1000;
     PoundEndpoint endpoint = startedWithItsClock();
@@ -39,7 +42,7 @@ class PoundClockTest extends PoundFixture {
     return (PoundSource) endpoint.source();
   }
 
-  /** For the daemon, and for its Pound, which reads the same clock. */
+  /** Advances the monotonic clock and the wall clock, which the daemon and Pound share. */
   private void advanceTime(long seconds) {
     elapsedS.addAndGet(seconds);
     nowS.addAndGet(seconds);
@@ -48,7 +51,8 @@ class PoundClockTest extends PoundFixture {
   private void stepClock(PoundEndpoint endpoint, long seconds) {
     setS.addAndGet(seconds);
     nowS.addAndGet(seconds);
-    // The endpoint looks each second of its own; so a test need not wait.
+    // Reading the clock detects the step at once, so the test need not wait for the endpoint's
+    // once-per-second check.
     long unused = endpoint.link().config().clock().millis();
   }
 

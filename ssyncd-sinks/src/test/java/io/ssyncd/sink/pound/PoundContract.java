@@ -48,7 +48,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What link, source and sink do with a Pound that is a process, real or stand-in. */
+/**
+ * Shared tests for reading sessions from and writing sessions to a Pound process. Subclasses supply
+ * a real or a simulated Pound.
+ */
 abstract class PoundContract {
   private static final int TTL = 300;
 
@@ -58,7 +61,7 @@ abstract class PoundContract {
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
   private PoundProcess pound;
 
-  /** A Pound with its files in that directory. */
+  /** Starts a Pound process that keeps its configuration and sockets in the given directory. */
   abstract PoundProcess start(Path where, Farm farm) throws IOException;
 
   private static Farm farm() {
@@ -112,7 +115,10 @@ abstract class PoundContract {
     return endpoint;
   }
 
-  /** Pound's own tool, if this Pound has one; writes are read back by it then. */
+  /**
+   * Returns the poundctl tool for the given Pound, if available. The sink then uses poundctl to
+   * verify its writes.
+   */
   Optional<PoundctlTool> tool(PoundProcess of) {
     return Optional.empty();
   }
@@ -197,7 +203,8 @@ abstract class PoundContract {
     assertThat(endpoint.sink().isUnwritten()).as("before the first write").isTrue();
     assertThat(write(endpoint).applied()).isEqualTo(10);
     assertThat(endpoint.sink().isUnwritten()).as("after it").isFalse();
-    pound.restart(); // its source was never started: this node does not lead
+    // The restart must be detected although the source was never started, as on a follower.
+    pound.restart();
     within().until(endpoint.sink()::isUnwritten);
     within().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(10);
@@ -364,7 +371,10 @@ abstract class PoundContract {
     assertThat(awaitImpact(endpoint, Readiness.Impact.OUTAGE).reason()).contains("not reachable");
   }
 
-  /** Pound sends events only to its newest connection, and to none once that one is closed. */
+  /**
+   * Pound sends session events only to its newest connection, and sends no events after that
+   * connection closes.
+   */
   @Test
   void eventsResumeAfterAnotherProgramConnectedToTheSocket() throws Exception {
     assumeFalse(mountOptions().contains("noatime"), "needs access times");
@@ -380,7 +390,10 @@ abstract class PoundContract {
     assertThat(endpoint.link().status().connections()).isEqualTo(2);
   }
 
-  /** File times advance once per kernel tick, so an earlier connection would leave no trace. */
+  /**
+   * Returns whether the time is at least one kernel tick old. File times advance once per tick, so
+   * a connection within the same tick would not change the socket's access time.
+   */
   private static boolean isOlderThanATick(FileTime time) {
     return time.toInstant().plusMillis(50).isBefore(Instant.now());
   }

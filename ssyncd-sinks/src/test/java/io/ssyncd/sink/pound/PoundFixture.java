@@ -37,15 +37,18 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A farm {@code f1}, Pounds in this process that serve it, and endpoints on them. The clock is
- * shared by all and only moves when told to.
+ * Provides the farm {@code f1}, in-process Pound simulators for it, and endpoints connected to
+ * them. All share one clock, which only the test advances.
  */
 abstract class PoundFixture {
   static final int MANY = 10_000;
 
   static final String FARM = "f1";
 
-  /** Two services of two backends each, TTL 300 s; and a second listener with TTL 60 s. */
+  /**
+   * The farm layout. The first listener has two services with a TTL of 300 s, and the second has
+   * one service with a TTL of 60 s. Each service has two backends.
+   */
   static final String SPEC = "2x300,2x300/2x60";
 
   private static final long START_S = 2_000_000_000L;
@@ -70,7 +73,10 @@ abstract class PoundFixture {
     }
   }
 
-  /** As a file that is older than this process, which plays Pound. */
+  /**
+   * Writes the Pound configuration file and backdates it to before the start of this JVM, so that
+   * the in-process Pound simulator appears to have loaded it.
+   */
   void write(Farm farm) throws IOException {
     Files.writeString(cfg, PoundCfgWriter.write(farm));
     Instant start = ProcessHandle.current().info().startInstant().orElseThrow();
@@ -113,7 +119,7 @@ abstract class PoundFixture {
     awaitWithTimeout().until(() -> endpoint.link().status().live());
   }
 
-  /** A started source, past its first comparison. */
+  /** Creates an endpoint, starts ingest, and waits until the source reports session changes. */
   PoundEndpoint started() {
     return started(endpoint());
   }
@@ -133,7 +139,10 @@ abstract class PoundFixture {
     return new HttpKey(FARM, listener, service, Bytes.of(key(text)));
   }
 
-  /** A session as {@link Farm#ofSpec} addresses it. */
+  /**
+   * Creates a session last used {@code agoS} seconds ago, with the backend address that {@link
+   * Farm#ofSpec} assigns.
+   */
   HttpSession session(int listener, int service, int backend, String text, long agoS) {
     return new HttpSession(
         httpKey(listener, service, text),
@@ -150,7 +159,10 @@ abstract class PoundFixture {
         there.lastAccess() * 1000);
   }
 
-  /** What a Pound holds, canaries left out. */
+  /**
+   * Returns the sessions in the simulated Pound, except the marker sessions (canaries) that ssyncd
+   * writes to detect the end of a dump.
+   */
   static Map<HttpKey, HttpSession> sessionsIn(PoundSimulator pound) {
     Map<HttpKey, HttpSession> all = new HashMap<>();
     for (Session there : pound.sessions()) {
@@ -185,7 +197,10 @@ abstract class PoundFixture {
   static final Function<MapTable, WriteOrder> STANDBY_SYNC_WRITE =
       table -> new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
 
-  /** As an entry of the log does. */
+  /**
+   * Adds the session to the replicated state and notifies the sink, as applying a Raft log entry
+   * does.
+   */
   final void commit(PoundEndpoint endpoint, HttpSession session) {
     table.put(session);
     endpoint.sink().changed(List.of(new Mutation.Put(session)));

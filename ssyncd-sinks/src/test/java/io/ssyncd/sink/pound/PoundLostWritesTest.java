@@ -7,7 +7,10 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.HttpSession;
 import org.junit.jupiter.api.Test;
 
-/** Pound takes what it is written, and has it not, or at another backend: said, and mended. */
+/**
+ * Tests that the sink reports and rewrites sessions that Pound accepted but did not store, or still
+ * maps to another backend.
+ */
 class PoundLostWritesTest extends PoundFixture {
   @Test
   void warnsAboutLostPromotionWritesAndRetriesThem() throws Exception {

@@ -31,7 +31,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Merging between three Pounds: real ones if {@code SSYNCD_POUND} is set, otherwise simulated. */
+/**
+ * Tests that the leader merges sticky sessions forwarded by followers. The three Pound proxies are
+ * real if {@code SSYNCD_POUND} is set, and simulated otherwise.
+ */
 @Tag("long")
 class PoundMergeTest {
   @TempDir Path directory;
@@ -49,7 +52,8 @@ class PoundMergeTest {
       pounds.put(
           name,
           real ? PoundProcess.startReal(where, farm) : PoundProcess.startSimulator(where, farm));
-      // Sessions are labelled with their ports, so the next Pound differs only in its address.
+      // Replicated sessions identify their listener by port, so the next Pound must use the same
+      // port on a different address.
       Farm.Listener listener = pounds.get(name).farm().listeners().get(0);
       String address = "127.0.0." + (pounds.size() + 1);
       farm =
@@ -96,7 +100,7 @@ class PoundMergeTest {
     }
   }
 
-  /** The backend of each session in a member's Pound. */
+  /** Returns the backend index of each session in the member's Pound, by session key. */
   private Map<String, Integer> inPound(String member) throws IOException {
     return pounds.get(member).sessions().stream()
         .filter(session -> session.lastAccess() != 1)
@@ -104,7 +108,10 @@ class PoundMergeTest {
             Collectors.toMap(each -> new String(each.key(), ISO_8859_1), each -> each.backend()));
   }
 
-  /** The backend address of each session in a member's replica. */
+  /**
+   * Returns the backend address of each session in the member's copy of the replicated state, by
+   * session key.
+   */
   private Map<String, String> inTable(String member) {
     return cluster.records(member).stream()
         .map(HttpSession.class::cast)
@@ -113,7 +120,10 @@ class PoundMergeTest {
                 each -> each.key().key().latin1(), each -> each.address().latin1(), (a, b) -> a));
   }
 
-  /** Pound keeps whole seconds, so only a later second makes a session newer. */
+  /**
+   * Waits for the next second. Pound's timestamps have a resolution of one second, so a session
+   * only counts as newer after that.
+   */
   private static void awaitNextSecond() {
     long second = System.currentTimeMillis() / 1000;
     until("the next second", () -> System.currentTimeMillis() / 1000 > second);

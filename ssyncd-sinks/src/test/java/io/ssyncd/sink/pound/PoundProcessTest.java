@@ -18,7 +18,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Where a Pound's identity matters: stand-ins that are processes. */
+/**
+ * Tests behaviour that depends on Pound's process ID or user, with simulators that run as separate
+ * processes.
+ */
 class PoundProcessTest extends PoundFixture {
   private SimulatedPoundProcess process(String... prefix) throws Exception {
     return closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get(), prefix));
@@ -34,7 +37,8 @@ class PoundProcessTest extends PoundFixture {
     SimulatedPoundProcess second = process();
     assertThat(second.pid()).isNotEqualTo(first.pid());
     awaitWithTimeout().until(() -> intake.replacements.get() == 1);
-    // What the node does when it hears that:
+    // Do what the daemon does when Pound has restarted: stop ingest, write all sessions to Pound,
+    // and resume ingest.
     endpoint.source().stop();
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     ScopeReport report = write(endpoint);
@@ -114,7 +118,10 @@ class PoundProcessTest extends PoundFixture {
     awaitWithTimeout().until(() -> byItsFile.link().status().connected());
   }
 
-  /** A checkout in root's home is nobody's to read, and its classes are what the squatter runs. */
+  /**
+   * Returns whether the test classes are readable under the given user-switching command. An
+   * unprivileged user cannot read a checkout in root's home directory.
+   */
   private static boolean canReadClasses(String[] as) throws Exception {
     List<String> command = new ArrayList<>(List.of(as));
     command.addAll(List.of("test", "-r", Path.of("target/test-classes").toAbsolutePath() + "/."));

@@ -61,7 +61,10 @@ class PoundSinkTest extends PoundFixture {
     assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
   }
 
-  /** A dump costs as much as the table is long: beside a few sessions that would be the most. */
+  /**
+   * The cost of a session dump grows with the number of sessions in Pound, so a dump would dominate
+   * the cost of a small write.
+   */
   @Test
   void smallStandbySyncIntoLargeTableRequestsNoDump() throws Exception {
     PoundSimulator pound = pound();
@@ -69,7 +72,8 @@ class PoundSinkTest extends PoundFixture {
     awaitLive(endpoint);
     replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
-    endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)); // all was looked at for the operator
+    // Count dumps only from here, because the two writes above compared all sessions.
+    endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table));
     long dumps = pound.stats().dumps();
     for (int i = 0; i < 5; i++) {
       commit(endpoint, session(0, 0, 0, "new" + i, 1));
@@ -135,7 +139,10 @@ class PoundSinkTest extends PoundFixture {
     assertThat(endpoint.sink().warnings()).isEmpty();
   }
 
-  /** Of busy sessions only the time moves, and each would cost Pound as much as a new one. */
+  /**
+   * Busy sessions change only their timestamp, and rewriting one costs Pound as much as adding a
+   * new session.
+   */
   @Test
   void standbySyncDefersSmallTimestampChangesButWritesLargeOnes() throws Exception {
     PoundSimulator pound = pound();
@@ -143,7 +150,8 @@ class PoundSinkTest extends PoundFixture {
     awaitLive(endpoint);
     replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
-    nowS.addAndGet(40); // half of the sessions live for 300, and half for 60
+    // Half of the sessions have a TTL of 300 seconds, and the other half 60 seconds.
+    nowS.addAndGet(40);
     replicateManySessions();
     endpoint.sink().changed(List.of());
     assertThat(endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0).applied())
@@ -157,7 +165,8 @@ class PoundSinkTest extends PoundFixture {
   }
 
   /**
-   * Nobody knows what a client did while a Pound was sent sessions, until it is asked for a dump.
+   * Client activity during an interrupted write stays unknown to the sink until it requests a
+   * session dump from Pound.
    */
   @Test
   void standbySyncAfterInterruptedWriteKeepsNewerLocalSessions() throws Exception {
@@ -346,7 +355,8 @@ class PoundSinkTest extends PoundFixture {
   void refusesWritesWhenConfigFileIsNewerThanPoundProcess() throws Exception {
     PoundSimulator pound = pound();
     pound.add(0, 0, key("there"), 0);
-    Files.writeString(cfg, Files.readString(cfg)); // touched: now
+    // Rewriting the configuration file above made it newer than the Pound process.
+    Files.writeString(cfg, Files.readString(cfg));
     PoundEndpoint endpoint = endpoint();
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     table.put(session(0, 0, 0, "a", 1));

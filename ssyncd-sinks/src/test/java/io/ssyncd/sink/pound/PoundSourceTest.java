@@ -34,7 +34,10 @@ class PoundSourceTest extends PoundFixture {
     assertThat(table.size()).isEqualTo(201);
   }
 
-  /** So a Pound is called whose {@code Name} has a blank behind it, which nobody sees. */
+  /**
+   * A trailing space after {@code Name} in Pound's configuration is easy to overlook, and becomes
+   * part of Pound's name.
+   */
   @Test
   void connectsToPoundWhoseNameHasTrailingSpace() throws Exception {
     Farm farm = Farm.ofSpec(FARM + " ", SPEC);
@@ -97,7 +100,9 @@ class PoundSourceTest extends PoundFixture {
     }
     awaitWithTimeout().until(() -> counters(endpoint).thinned() == 14);
     assertThat(table.get(key)).isEqualTo(first);
-    nowS.incrementAndGet(); // the 15th second: 300 s / 20
+    // Now 15 seconds have passed, which is one twentieth of the 300-second TTL, so this refresh is
+    // replicated.
+    nowS.incrementAndGet();
     pound.request(0, 0, key("a"));
     awaitReplicated(pound);
     assertThat(intake.puts).hasValue(2);
@@ -175,7 +180,7 @@ class PoundSourceTest extends PoundFixture {
     pound.killBackend(0, 0, 1);
     awaitWithTimeout().until(() -> counters(endpoint).heldMassDropped() == 40);
     nowS.addAndGet(60);
-    // One backend of the other service is still there: that one's deletions are made.
+    // The second service still has a live backend, so its deletions are replicated.
     awaitWithTimeout().until(() -> table.size() == 60);
     nowS.addAndGet(60);
     ((PoundSource) endpoint.source()).tick();
@@ -217,7 +222,9 @@ class PoundSourceTest extends PoundFixture {
     pound.request(0, 0, key("used"));
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 300 + 15 + 180));
-    table.put(session(0, 0, 0, "used", 1000)); // its refresh is on its way through the log
+    // The session "used" looks expired above, as if its refresh were not yet committed. Pound still
+    // has it, so it must survive.
+    table.put(session(0, 0, 0, "used", 1000));
     table.put(session(7, 0, 0, "a service that may come back", 86_000));
     ((PoundSource) endpoint.source()).expire();
     assertThat(table.size()).isEqualTo(3);
@@ -228,7 +235,10 @@ class PoundSourceTest extends PoundFixture {
     assertThat(counters(endpoint).expired()).isEqualTo(1);
   }
 
-  /** Its file says 300 s, and was written after it had started; it may have read any other. */
+  /**
+   * The configuration file specifies a TTL of 300 s but is newer than the Pound process, so Pound
+   * may be using any other TTL.
+   */
   @Test
   void ignoresTtlFromConfigFileThatPoundHasNotLoaded() throws Exception {
     Files.setLastModifiedTime(cfg, FileTime.from(Instant.now().plusSeconds(1)));
@@ -285,7 +295,8 @@ class PoundSourceTest extends PoundFixture {
     for (int i = 0; i < 50; i++) {
       pound.put(session(0, 0, 0, "gone" + i, 5));
     }
-    // Without a configuration no canary can be written, and so no dump proves what is absent.
+    // Without Pound's configuration, ssyncd cannot write the marker session that ends a dump. A
+    // dump then cannot prove that a session is absent.
     PoundEndpoint endpoint = closeAfterTest(new PoundEndpoint(config(), Optional.empty()));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 50);
     endpoint.source().start(intake);
@@ -299,7 +310,8 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "new49")) != null && table.size() >= 50);
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     assertThat(endpoint.link().mirror().size()).isEqualTo(100);
-    // One of them is there after all: its next sign of life is told at once, thinned or not.
+    // One of the sessions missing from the dump still exists in Pound. Its next update must be
+    // replicated at once, bypassing the refresh throttle.
     pound.update(session(0, 0, 0, "gone7", 4));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "gone7")) != null);
     assertThat(table.size()).isEqualTo(51);
@@ -328,7 +340,8 @@ class PoundSourceTest extends PoundFixture {
     pound.generateTraffic(50, "early");
     awaitReplicated(pound);
     intake.full = true;
-    pound.generateTraffic(20_000, "more"); // blocks for good if nobody reads
+    // The traffic generator above would block forever if the source stopped reading events.
+    pound.generateTraffic(20_000, "more");
     pound.delete(0, 0, key("early0"));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 20_049);
     assertThat(intake.refusals).hasValue(1);
@@ -396,7 +409,8 @@ class PoundSourceTest extends PoundFixture {
                 assertThat(endpoint.source().status().warnings())
                     .extracting(Warning::code)
                     .contains("pound-deaf"));
-    // Tried again once, for another's connection may have been in the way; and then left alone.
+    // The source reconnects once, because another program's connection may have diverted the
+    // events. It then stops retrying.
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 3);
     nowS.addAndGet(10_000);
     ((PoundSource) endpoint.source()).expire();
@@ -423,7 +437,10 @@ class PoundSourceTest extends PoundFixture {
     return ((PoundSource) endpoint.source()).counters();
   }
 
-  /** Those that it has when its node begins to lead; what its clients do from then on counts. */
+  /**
+   * Only sessions that Pound already has when the member becomes leader are ignored. Later client
+   * activity is replicated.
+   */
   @Test
   void adoptNeverIgnoresExistingSessionsUntilTheyAreUsed() throws Exception {
     PoundSimulator pound = pound();
@@ -451,7 +468,10 @@ class PoundSourceTest extends PoundFixture {
     assertThat(endpoint.source().notAdopted()).isEqualTo(2);
   }
 
-  /** Pound cannot delete: what was purged or cleared comes back with its client, not before. */
+  /**
+   * ssyncd cannot delete sessions from Pound. A purged or cleared session must be replicated again
+   * only when its client returns.
+   */
   @Test
   void doesNotAdoptPurgedSessionsUntilTheyAreUsed() throws Exception {
     PoundSimulator pound = pound();

@@ -17,7 +17,7 @@ import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Writes that are read back by what stands in for Pound's own tool. */
+/** Tests the verification of written sessions with poundctl, which a shell script simulates. */
 class PoundctlReadBackTest extends PoundFixture {
   private static final String HEAD =
       """
@@ -80,7 +80,7 @@ class PoundctlReadBackTest extends PoundFixture {
         .anyMatch(text -> text.matches("poundctl.*not list.*: listener 0.*"));
   }
 
-  /** The tool of 2.8a.15 has no room for them. */
+  /** The poundctl of Pound 2.8a.15 cannot list long session keys. */
   @Test
   void verifiesKeysTooLongForPoundctlWithDump() throws Exception {
     pound();

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.util.Optional;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/** The real Pound that {@code SSYNCD_POUND} names. */
+/**
+ * Runs the shared Pound tests against the real Pound binary named by the environment variable
+ * {@code SSYNCD_POUND}.
+ */
 @EnabledIf("available")
 class RealPoundTest extends PoundContract {
   static boolean available() {
@@ -21,7 +24,10 @@ class RealPoundTest extends PoundContract {
     return PoundProcess.startReal(where, farm);
   }
 
-  /** {@code SSYNCD_POUNDCTL} names it; the control socket is where {@link RealPound} has it. */
+  /**
+   * Returns the poundctl named by the environment variable {@code SSYNCD_POUNDCTL}, using the
+   * control socket that {@link RealPound} configures.
+   */
   @Override
   Optional<PoundctlTool> tool(PoundProcess of) {
     return Optional.ofNullable(System.getenv("SSYNCD_POUNDCTL"))

@@ -25,8 +25,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Pound that does what a test wants it to: drop connections, send anything, keep silent, cut its
- * frames to pieces. Speaks just enough of the protocol.
+ * A minimal Pound simulator for fault injection. It can drop connections, send arbitrary bytes,
+ * ignore requests and fragment its frames.
  */
 final class ScriptedPound implements AutoCloseable {
   private static final int ADD = 2;
@@ -41,7 +41,10 @@ final class ScriptedPound implements AutoCloseable {
   volatile boolean ignoresDumpRequests;
   volatile boolean dropsWrites;
 
-  /** Takes nothing, but never stops to tell of that session. */
+  /**
+   * While set, the simulator reads no requests on a new connection and sends add events for this
+   * session in a loop.
+   */
   volatile @Nullable HttpSession endlesslyRepeatedSession;
 
   volatile int fragment = Integer.MAX_VALUE;
@@ -70,7 +73,7 @@ final class ScriptedPound implements AutoCloseable {
         thread(() -> serve(connection));
       }
     } catch (IOException e) {
-      // closed: that is the end
+      // The server socket was closed, so stop accepting connections.
     }
   }
 
@@ -88,7 +91,7 @@ final class ScriptedPound implements AutoCloseable {
     } catch (EOFException e) {
       connections.remove(connection);
     } catch (IOException e) {
-      connections.remove(connection); // dropped by the test
+      connections.remove(connection); // The test dropped the connection.
     }
   }
 
@@ -116,7 +119,9 @@ final class ScriptedPound implements AutoCloseable {
     }
   }
 
-  /** A string whose closing NUL is counted. */
+  /**
+   * Reads a length-prefixed string whose length includes the terminating NUL, and strips the NUL.
+   */
   private static Bytes text(DataInputStream in) throws IOException {
     byte[] bytes = new byte[in.readUnsignedByte()];
     in.readFully(bytes);
@@ -131,12 +136,12 @@ final class ScriptedPound implements AutoCloseable {
     }
   }
 
-  /** Holds a session without telling. */
+  /** Stores a session without sending an event. */
   synchronized void put(HttpSession session) {
     sessions.put(session.key(), session);
   }
 
-  /** Loses a session without telling. */
+  /** Removes a session without sending an event. */
   synchronized void removeSilently(HttpKey key) {
     sessions.remove(key);
   }
@@ -156,7 +161,7 @@ final class ScriptedPound implements AutoCloseable {
     send(frame(DELETE, session));
   }
 
-  /** An addition that tells of nothing that is there. */
+  /** Sends an add event without storing the session. */
   void sendAddEvent(HttpSession session) throws IOException {
     send(frame(ADD, session));
   }
@@ -177,7 +182,7 @@ final class ScriptedPound implements AutoCloseable {
     }
   }
 
-  /** Closes all connections; the process, the listener and the sessions stay. */
+  /** Closes all client connections, but keeps the listening socket and the sessions. */
   void dropConnections() throws IOException {
     for (SocketChannel connection : connections) {
       connection.close();

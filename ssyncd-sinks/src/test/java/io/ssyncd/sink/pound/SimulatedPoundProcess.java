@@ -17,13 +17,16 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** A stand-in that is a process, so that its pid is its identity. */
+/** Runs the Pound simulator in a separate JVM, so that each instance has its own process ID. */
 final class SimulatedPoundProcess implements AutoCloseable {
   private final Process process;
   private final BufferedReader out;
   private final PrintStream in;
 
-  /** Starts it and waits until it listens; {@code prefix} goes before the command. */
+  /**
+   * Starts the simulator and waits until it listens. The {@code prefix} arguments are prepended to
+   * the java command line.
+   */
   SimulatedPoundProcess(Path directory, Path cfg, long clockS, String... prefix)
       throws IOException {
     List<String> command = new ArrayList<>(List.of(prefix));
@@ -44,7 +47,10 @@ final class SimulatedPoundProcess implements AutoCloseable {
     return process.pid();
   }
 
-  /** One command; its last line without {@code ok}. */
+  /**
+   * Sends a command to the simulator and returns the one-line response without the leading {@code
+   * ok}.
+   */
   String command(String command) throws IOException {
     in.println(command);
     String line = out.readLine();
@@ -52,7 +58,10 @@ final class SimulatedPoundProcess implements AutoCloseable {
     return line.substring(2).strip();
   }
 
-  /** What it holds, canaries left out. */
+  /**
+   * Returns the simulator's sessions, except the marker sessions (canaries) that ssyncd writes to
+   * detect the end of a dump.
+   */
   Map<HttpKey, HttpSession> sessions() throws IOException {
     in.println("dump");
     Map<HttpKey, HttpSession> all = new HashMap<>();
@@ -66,7 +75,7 @@ final class SimulatedPoundProcess implements AutoCloseable {
     return all;
   }
 
-  /** {@code kill -9}. */
+  /** Kills the simulator with SIGKILL and waits for it to exit. */
   void kill() throws InterruptedException {
     process.destroyForcibly().waitFor();
   }

@@ -14,7 +14,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Writes to a Pound that is deaf, stands still or is not there: none waits for ever. */
+/**
+ * Tests that a write never blocks forever when Pound is absent, is stalled or sends no session
+ * events.
+ */
 @Tag("long")
 class StuckPoundTest extends PoundFixture {
   @Test
@@ -43,7 +46,10 @@ class StuckPoundTest extends PoundFixture {
     assertThatThrownBy(() -> write(endpoint)).hasMessageContaining("pound-deaf");
   }
 
-  /** A promotion tries every other second; each dump used to leave a canary. */
+  /**
+   * A new leader retries its write to Pound every two seconds, and each dump request would leave
+   * another marker session in Pound.
+   */
   @Test
   void writeRetriesRequestNoMoreDumpsFromSilentPound() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));

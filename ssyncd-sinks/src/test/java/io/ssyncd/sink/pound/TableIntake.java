@@ -6,7 +6,10 @@ import io.ssyncd.table.TableView;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A log that has applied what it is handed at once; or refuses all. */
+/**
+ * An ingest queue that applies each change to the replicated state immediately, or rejects all
+ * changes while {@code full} is set.
+ */
 final class TableIntake implements Intake {
   final MapTable table;
   final AtomicLong puts = new AtomicLong();

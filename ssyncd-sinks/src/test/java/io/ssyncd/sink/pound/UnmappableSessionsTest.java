@@ -18,7 +18,10 @@ import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A standby whose Pound has two backends in each service. */
+/**
+ * Tests a standby's readiness when replicated sessions do not match its Pound configuration, which
+ * has two backends per service.
+ */
 class UnmappableSessionsTest extends PoundFixture {
   private PoundSimulator pound;
   private PoundEndpoint endpoint;
@@ -76,7 +79,10 @@ class UnmappableSessionsTest extends PoundFixture {
     assertThat(check()).isEqualTo(Readiness.READY);
   }
 
-  /** The leader's file has been edited too, but its Pound has not been restarted. */
+  /**
+   * The configuration digests match because the leader's file was edited too, but the leader's
+   * Pound still runs the old configuration.
+   */
   @Test
   void isNotReadyForUnknownBackendUntilThisMemberLeads() {
     assertThat(check()).isEqualTo(Readiness.READY);

@@ -45,7 +45,10 @@ class ReadinessPollerTest {
     return first;
   }
 
-  /** Lets the running check end in that way, and waits until the next one has begun. */
+  /**
+   * Completes the running readiness check with the given outcome, waits until the next check
+   * begins, and returns the reported readiness.
+   */
   private Readiness completeCheckWith(ReadinessPoller.Check result) throws InterruptedException {
     results.add(result);
     begun.acquire();

@@ -16,7 +16,10 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/** Tables with the manners of xt_recent: stock, with the older restore command, or with ours. */
+/**
+ * Simulates the kernel's xt_recent tables. It can act as the stock module, as the module with the
+ * legacy restore command, or as ssyncd's module.
+ */
 final class FakeKernel implements TableFiles {
   static final int HZ = 250;
 
@@ -30,16 +33,19 @@ final class FakeKernel implements TableFiles {
   int capacity = 100;
   int ring = 32;
 
-  /** How many reads of which table end with EIO, as those of a table that goes away meanwhile. */
+  /**
+   * The number of upcoming reads that fail with EIO, by table name. The kernel returns EIO when a
+   * table is removed during a read.
+   */
   final Map<String, Integer> failing = new TreeMap<>();
 
-  /** How many lines of a restore are applied at most. */
+  /** The maximum number of restore commands that one write applies, for simulating short writes. */
   int linesPerWrite = Integer.MAX_VALUE;
 
-  /** Called after each write, with the table's name and the command. */
+  /** A hook called after each write with the table name and the written text. */
   BiConsumer<String, String> afterWrite = (table, command) -> {};
 
-  /** Called after each read, with the table's name. */
+  /** A hook called after each read with the table name. */
   Consumer<String> afterRead = table -> {};
 
   static final class Row {
@@ -82,7 +88,7 @@ final class FakeKernel implements TableFiles {
     return tables.get(name);
   }
 
-  /** A packet, so many jiffies ago. */
+  /** Simulates a packet from the address that arrived {@code ticksAgo} jiffies ago. */
   synchronized void packet(String table, RecentAddress address, long ticksAgo) {
     touch(tables.get(table), address, jiffies() - ticksAgo).ttl = 64;
   }
@@ -151,7 +157,9 @@ final class FakeKernel implements TableFiles {
       @Override
       public int write(ByteBuffer buffer) throws IOException {
         if (rows(table) != opened) {
-          throw new IOException("Input/output error"); // also if one of its name was made anew
+          // As in the kernel, the write above fails even if a new table with the same name has been
+          // created.
+          throw new IOException("Input/output error");
         }
         String text = StandardCharsets.US_ASCII.decode(buffer.duplicate()).toString();
         int taken = execute(table, text);
@@ -239,7 +247,7 @@ final class FakeKernel implements TableFiles {
     rows.put(address, row);
   }
 
-  /** An address that no restore is taken for. */
+  /** An address whose restore command fails with EINVAL, or null to accept all addresses. */
   @org.jspecify.annotations.Nullable RecentAddress refused;
 
   static RecentAddress address(String text) throws IOException {

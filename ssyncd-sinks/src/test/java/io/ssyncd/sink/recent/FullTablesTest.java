@@ -15,7 +15,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** More entries than a table holds, and more stamps than its rings do. */
+/**
+ * Tests writes of more entries than an xt_recent table can hold, and of more timestamps than a row
+ * can hold.
+ */
 class FullTablesTest extends RecentSinkFixture {
   @Test
   @Tag("long")
@@ -34,7 +37,7 @@ class FullTablesTest extends RecentSinkFixture {
 
     assertThat(report.applied()).isEqualTo(many);
     assertThat(report.complete()).isTrue();
-    // 41 bytes an entry, a mebibyte a write.
+    // Each entry takes 41 bytes and each write holds up to 1 MiB, so a few writes must suffice.
     assertThat(writes.get()).isLessThan(10);
     assertThat(writeTableT().unchanged()).isEqualTo(many);
   }

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The kernels of a leader and of a follower, as far as two network namespaces are. */
+/**
+ * Provides two network namespaces with real xt_recent tables, which act as the kernels of a leader
+ * and a follower.
+ */
 abstract class RealTablesFixture {
   static final String FIRST = "10.9.0.1";
   static final String SECOND = "10.9.0.2";
@@ -113,7 +116,10 @@ abstract class RealTablesFixture {
         .orElseThrow();
   }
 
-  /** Two changes made one after the other have both been seen: so has what came before them. */
+  /**
+   * Waits until the source has detected two consecutive changes, which proves that a complete poll
+   * has seen all earlier changes.
+   */
   void awaitFullPoll() throws Exception {
     for (int i = 0; i < 2; i++) {
       int before = cluster.offeredMutations().size();

@@ -19,7 +19,10 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Two hosts' kernels: real tables, real rules and real packets, in namespaces of this test. */
+/**
+ * Tests xt_recent replication between two network namespaces with real tables, iptables rules and
+ * packets.
+ */
 class RealTablesTest extends RealTablesFixture {
   @Test
   void aTableIsEmptyUntilItsFirstRow() throws Exception {
@@ -29,7 +32,7 @@ class RealTablesTest extends RealTablesFixture {
     assertThat(leadersTables.files().isEmpty("T")).isFalse();
   }
 
-  /** Rows of both families, whoever wrote them; a table that no rule names is passed over. */
+  /** Covers IPv4 and IPv6 rows created by packets. A key whose table does not exist is skipped. */
   @Test
   void purgeAndClearRemoveRowsFromKernel() throws Exception {
     follower.sendPackets(FIRST, 1);
@@ -84,7 +87,8 @@ class RealTablesTest extends RealTablesFixture {
     leader.sendPackets(FIRST, 1);
     long after = System.currentTimeMillis();
     endpoint.source().start(cluster);
-    // 50 writes and as many looks tell it: long, where others keep the processors busy.
+    // Calibrating the jiffies clock takes 50 writes and reads of the scratch table, which is slow
+    // when the CPUs are busy.
     await().atMost(Duration.ofMinutes(1)).until(() -> replicatedEntry("T", FIRST) != null);
 
     long slack =
@@ -156,7 +160,8 @@ class RealTablesTest extends RealTablesFixture {
     assertThat(rows(follower, "T6")).hasSize(1).first().asString().startsWith("src=fd00:0009:");
     assertThat(report.notes()).anyMatch(note -> note.contains("cannot restore ages"));
 
-    // Promoted: its own writes are no news, the ages stay in the cluster, and new hits are added.
+    // Promote the follower. It must not ingest its own writes, must keep the replicated timestamps,
+    // and must append new hits.
     following.source().start(cluster);
     follower.sendPackets(SECOND, 1);
     await().until(() -> replicatedEntry("T", SECOND) != null);
@@ -247,7 +252,7 @@ class RealTablesTest extends RealTablesFixture {
     assertThat(gone.examples()).first().asString().contains("table-missing", "table gone");
   }
 
-  /** Since Linux 6.11 a rule may count so far. */
+  /** Since Linux 6.11, an xt_recent rule may use a hit count as high as the 5000 in this test. */
   @Test
   void keepsNewestHitsAndWarnsWhenRowExceedsRecordLimit() throws Exception {
     try {

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Merging between the xt_recent tables of three network namespaces, with real packets. */
+/**
+ * Tests that the leader merges xt_recent entries forwarded by followers, using three network
+ * namespaces and real packets.
+ */
 @Tag("long")
 class RecentMergeTest {
   private static final List<String> CLIENTS = List.of("10.9.0.1", "10.9.0.2", "10.9.0.3");

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The kernel has the table T, with room for 100 entries. */
+/**
+ * Tests the failover readiness check for xt_recent. The simulated kernel has a table named T with a
+ * capacity of 100 entries.
+ */
 class RecentReadinessTest extends RecentSinkFixture {
   @TempDir Path sysctls;
   private RecentReadiness check;
@@ -94,7 +97,8 @@ class RecentReadinessTest extends RecentSinkFixture {
   void aTableThatOverflowsOnTheLeaderTooIsReady() throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
-      if (i >= 150) { // The leader replicates each eviction a little late.
+      // Simulate a leader that replicates each eviction from its full table with a short delay.
+      if (i >= 150) {
         cluster.apply(new Mutation.Delete(new RecentKey("T", v4(i - 150).toBytes())));
       }
       if (i % 100 == 0) {

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Rows that were written here and are over, or that somebody took out. */
+/**
+ * Tests how the sink handles xt_recent rows whose entries were deleted, either in the replicated
+ * state or in the local kernel.
+ */
 class RecentRowDeletionTest extends RecentSinkFixture {
   @ParameterizedTest
   @EnumSource(
@@ -41,7 +44,10 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     assertThat(writeTableT().removed()).isZero();
   }
 
-  /** The leader's clock was known only after the first write: what was written was too young. */
+  /**
+   * If the offset of the leader's clock becomes known only after the first write, the written
+   * timestamps can be too recent.
+   */
   @ParameterizedTest
   @EnumSource(
       value = RecentWriteFormat.class,
@@ -69,7 +75,10 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     assertThat(commands()).isEmpty();
   }
 
-  /** The source has not said so yet, or the log has not taken it: the write brought it back. */
+  /**
+   * A local deletion may not be detected or committed yet. A write in that interval must not bring
+   * the row back.
+   */
   @Test
   void doesNotRestoreRowsDeletedLocallyOnLeader() throws Exception {
     boolean[] leaderTerm = {true};
@@ -98,7 +107,10 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     assertThat(kernel.rows("T")).as("made anew").hasSize(4);
   }
 
-  /** Made by packets, or by a hand, while this node led; another leads by now. */
+  /**
+   * Covers rows created by packets or by an operator while this member was the leader, whose
+   * entries a later leader deleted.
+   */
   @Test
   void removesLocalRowWhoseEntryWasDeletedAfterLastPacket() throws Exception {
     for (int host = 1; host <= 3; host++) {

@@ -33,7 +33,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A stock kernel takes entries for seen when they were written: they go when their time is over.
+ * Tests that restored xt_recent rows are removed at their original expiry time. The stock kernel
+ * module stamps a restored row with the time of the write, so the row would otherwise last too
+ * long.
  */
 class RecentRowExpirySchedulerTest {
   private static final long PERSISTENCE_MS = 600_000;
@@ -62,7 +64,7 @@ class RecentRowExpirySchedulerTest {
     sink.close();
   }
 
-  /** A life of the node, which knows nothing of the rows that are there. */
+  /** Creates a sink that has no record of existing rows, as after a daemon restart. */
   private RecentSink newSink(String tablesWithPolicy) {
     RecentConfig config =
         RecentConfig.defaults()
@@ -87,7 +89,10 @@ class RecentRowExpirySchedulerTest {
     return new RecentAddress(false, 0, 0x0A00_0000L + host);
   }
 
-  /** The cluster holds an entry whose own time is over so many milliseconds after the begin. */
+  /**
+   * Adds an entry that expires {@code endsMs} milliseconds after the start of the test to the
+   * replicated state.
+   */
   private void replicateEntry(RecentAddress address, long endsMs) {
     long stamp = begin.toEpochMilli() + endsMs - PERSISTENCE_MS;
     RecentKey key = new RecentKey("T", address.toBytes());

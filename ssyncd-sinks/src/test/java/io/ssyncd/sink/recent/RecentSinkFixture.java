@@ -20,7 +20,10 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A sink on a kernel that is made up, with the tables T and ssyncd. */
+/**
+ * Provides an xt_recent sink on a simulated kernel, which has the table "T" and the scratch table
+ * "ssyncd".
+ */
 abstract class RecentSinkFixture {
   final TableIntake cluster = new TableIntake();
   final long now = System.currentTimeMillis();
@@ -84,7 +87,10 @@ abstract class RecentSinkFixture {
     return write().stream().filter(r -> r.scope().name().equals("T")).findFirst().orElseThrow();
   }
 
-  /** What was written to tables that are not for telling the time. */
+  /**
+   * Returns the commands written to the simulated kernel, except those that calibrate the jiffies
+   * clock.
+   */
   List<String> commands() {
     return kernel.commands.stream().filter(command -> !command.contains("192.0.2.1")).toList();
   }

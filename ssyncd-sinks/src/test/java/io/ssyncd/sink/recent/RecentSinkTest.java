@@ -35,7 +35,7 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(writeTableT().applied()).isEqualTo(1);
   }
 
-  /** All tables behind it were left unwritten. */
+  /** Regression test: one unreadable table used to prevent the writes to all later tables. */
   @Test
   void reportsUnreadableTableAndStillWritesOthers() throws Exception {
     kernel.table("U");
@@ -95,7 +95,7 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(sink.warnings()).isEmpty();
   }
 
-  /** A follower may not write for months. */
+  /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void missingTableWarningEndsWhenTableAppearsOrIsCleared(boolean cleared) throws Exception {
@@ -199,7 +199,8 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   /**
-   * A standby forwards such a row, and the leader may have given the client a backend meanwhile.
+   * A standby forwards rows created by stray packets to the leader, which may have assigned the
+   * client to another backend in the meantime.
    */
   @Test
   void aWriteOfOneTableRemovesTheSupersededReplicatedRowOfItsSibling() throws Exception {

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What operators clear and purge, of two tables with a row of the same address. */
+/**
+ * Tests the operator commands clear and purge on two xt_recent tables that each have a row for the
+ * same address.
+ */
 class RecentTableEraserTest {
   private final FakeKernel kernel = new FakeKernel(RecentWriteFormat.STOCK);
   private final RecentSink sink = new RecentSink(new KernelTables(RecentConfig.defaults(), kernel));
@@ -61,7 +64,10 @@ class RecentTableEraserTest {
     assertThat(cleared).containsExactly("T");
   }
 
-  /** The operator's word was not carried out at those behind it. */
+  /**
+   * Regression test: a table that disappeared used to prevent the remaining tables from being
+   * cleared.
+   */
   @Test
   void clearSkipsTableRemovedConcurrently() throws Exception {
     afterFirstReadOfTableT(() -> kernel.drop("T"));

@@ -12,7 +12,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What people and their firewalls do to real tables: take rows out, load the rules anew. */
+/**
+ * Tests replication when operators or firewall tools delete rows from real xt_recent tables or
+ * reload the iptables rules.
+ */
 class ReloadedRulesTest extends RealTablesFixture {
   @Test
   void restoresTableRecreatedByRuleReloadWithoutDeletingEntries() throws Exception {
@@ -40,7 +43,10 @@ class ReloadedRulesTest extends RealTablesFixture {
     assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(2);
   }
 
-  /** The kernel counts the rules that name a table: new ones come before the old ones go. */
+  /**
+   * The kernel reference-counts each xt_recent table, and iptables-restore adds the new rules
+   * before it removes the old ones.
+   */
   @Test
   void restoringIdenticalRulesKeepsTheTable() throws Exception {
     leader.sendPackets(FIRST, 2);
@@ -61,7 +67,8 @@ class ReloadedRulesTest extends RealTablesFixture {
   }
 
   /**
-   * fail2ban's unban, of one or of all, and a flush: the rows were those of a table that stayed.
+   * Covers deleting each row, as a fail2ban unban does, and flushing the table. The table is not
+   * re-created, so the deletions must be replicated.
    */
   @ParameterizedTest
   @ValueSource(strings = {"echo -198.51.100.7 >$0; echo -198.51.100.8 >$0", "echo / >$0"})

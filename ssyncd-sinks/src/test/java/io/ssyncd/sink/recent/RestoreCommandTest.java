@@ -6,7 +6,10 @@ import io.ssyncd.node.ScopeReport;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What the kernel module of ours keeps, and which of its releases is there. */
+/**
+ * Tests the restore command of ssyncd's xt_recent kernel module, and the detection of the legacy
+ * restore command.
+ */
 class RestoreCommandTest extends RecentSinkFixture {
   @Test
   void restoreCommandPreservesTtlAndTimestamps() throws Exception {

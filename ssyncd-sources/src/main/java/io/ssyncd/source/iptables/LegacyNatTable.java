@@ -54,7 +54,10 @@ final class LegacyNatTable {
    */
   private static final int ATTEMPTS = 3;
 
-  /** The required functions of libc. It is public because jnr-ffi generates a class from it. */
+  /**
+   * The libc functions that read the nat table. The interface is public because jnr-ffi generates a
+   * class that implements it.
+   */
   public interface LibC {
     /** See {@code man 2 socket}. */
     int socket(int domain, int type, int protocol);

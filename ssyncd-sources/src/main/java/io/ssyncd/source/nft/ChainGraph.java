@@ -8,7 +8,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 
-/** Collects the chains of one table, and finds those that packets can reach. */
+/** Collects the chains of one nftables table, and finds the chains that packets can reach. */
 final class ChainGraph {
   /** Summarises the rules of one chain: their maps, jump targets and address translations. */
   static final class Chain {

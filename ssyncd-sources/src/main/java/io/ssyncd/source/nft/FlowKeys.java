@@ -10,8 +10,9 @@ final class FlowKeys {
   private FlowKeys() {}
 
   /**
-   * Returns the possible map keys of a connection. The key's first address is taken as the client's
-   * and a second address as the service's. A port may belong to either side, so both are tried.
+   * Returns the keys under which a map may have stored the connection. The key's first address
+   * field is assumed to be the connection's source, and a second one its destination. A port may
+   * belong to either side, so both are tried.
    *
    * @return an empty set if the key cannot be derived from a connection, or uses the other address
    *     family

@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Receives the kernel's notifications of new connections and ruleset changes on a dedicated thread.
- * The events are only hints to scan, because the kernel drops events under load. Connections are
- * reported only if a rule enables conntrack.
+ * The events cannot replace periodic scans of the maps, because the kernel drops events under load.
+ * Connections are reported only if a rule enables conntrack.
  */
 public final class NetfilterEvents implements Closeable {
   /**
@@ -24,7 +24,10 @@ public final class NetfilterEvents implements Closeable {
   private static final int FLOW = 1 << 8;
   private static final int RULES_CHANGED = 10 << 8 | 15;
 
-  /** Holds a burst of several thousand events while the listener is busy. */
+  /**
+   * The size of the socket's receive buffer, which holds a burst of several thousand events while
+   * the listener is busy.
+   */
   private static final int RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 
   private static final long BATCH_DELAY_NANOS = 1_000_000;

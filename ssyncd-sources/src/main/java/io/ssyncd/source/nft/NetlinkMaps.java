@@ -36,8 +36,8 @@ final class NetlinkMaps implements NftMaps {
   private static final int GENERATION_ID = 1;
 
   /**
-   * The size at which a message is closed. The element list has a 16-bit length, and the margin
-   * leaves space for one more element.
+   * The size at which a new netlink message is started. A message's element list has a 16-bit
+   * length, and the margin leaves space for one more element.
    */
   private static final int MESSAGE_BYTES = 60_000;
 
@@ -131,8 +131,9 @@ final class NetlinkMaps implements NftMaps {
   }
 
   /**
-   * Runs the query until the table handles are the same before and after it. A map's handle is
-   * unique only within its table, so both handles must come from the same ruleset.
+   * Returns the map declarations, and repeats the query until the kernel's table handles (IDs) are
+   * the same before and after it. A map is identified by its own handle and its table's handle, so
+   * both must come from the same version of the ruleset.
    */
   private List<MapShape> readConsistentShapes(String what, DeclarationQuery query)
       throws IOException {

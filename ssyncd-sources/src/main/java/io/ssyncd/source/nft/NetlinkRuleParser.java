@@ -164,7 +164,10 @@ final class NetlinkRuleParser {
     }
   }
 
-  /** iptables-nft stores its targets by name instead of as nat expressions. */
+  /**
+   * Records the NAT target of an iptables-nft rule. iptables-nft stores its targets by name instead
+   * of as nat expressions.
+   */
   private void parseIptablesTarget(String name, ChainGraph.Chain chain) {
     chain.snat |= name.equals("SNAT") || name.equals("MASQUERADE");
     if (name.equals("DNAT")) {

@@ -169,7 +169,7 @@ final class NetlinkSocket implements Closeable {
     return new NetlinkMessages(in);
   }
 
-  /** Lets a thread go on that waits in {@link #awaitEvents}; from any thread. */
+  /** Wakes up a thread that is blocked in {@link #awaitEvents}. May be called from any thread. */
   void wake() {
     ByteBuffer nothing =
         new NetlinkRequestBuilder()
@@ -284,9 +284,10 @@ final class NetlinkSocket implements Closeable {
   }
 
   /**
-   * Sizes a socket buffer. The forcing option needs CAP_NET_ADMIN in the initial user namespace,
-   * which root in an unprivileged container lacks. The plain option is capped at {@code
-   * net.core.rmem_max} or {@code wmem_max}; see socket(7).
+   * Sets the size of a socket buffer. The {@code forcing} option (such as SO_RCVBUFFORCE) is tried
+   * first. That option needs CAP_NET_ADMIN in the initial user namespace, which root in an
+   * unprivileged container lacks. The {@code plain} fallback is capped at {@code net.core.rmem_max}
+   * or {@code wmem_max}; see socket(7).
    */
   private void setBuffer(int forcing, int plain, int bytes) throws IOException {
     ByteBuffer value = allocateNativeBuffer(Integer.BYTES).putInt(0, bytes);

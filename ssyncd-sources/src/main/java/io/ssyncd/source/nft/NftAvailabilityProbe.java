@@ -8,8 +8,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks whether the nftables maps are readable while the source is not ingesting, for the status
- * of a follower. The check runs on a background thread when the cached result is old. Thread-safe.
+ * Checks whether the nftables maps are readable, for the status output of a member that is not
+ * replicating its own map changes. The check runs on a background thread when the cached result is
+ * old. Thread-safe.
  */
 final class NftAvailabilityProbe {
   private static final long CACHE_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -19,7 +20,10 @@ final class NftAvailabilityProbe {
   private final AtomicBoolean probing = new AtomicBoolean();
   private volatile long dueAt = System.nanoTime();
 
-  /** Assumed to be true until the first probe completes. */
+  /**
+   * Whether the nftables maps were readable at the last probe. True until the first probe
+   * completes.
+   */
   private volatile boolean available = true;
 
   NftAvailabilityProbe(MapsOpener opener) {

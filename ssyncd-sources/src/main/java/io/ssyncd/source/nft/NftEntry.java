@@ -11,9 +11,10 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * The replicated form of an nftables map element. The record's key is the key type (four bytes) and
- * the element's key. The record's value is a version, the data type, the lifetime and the data. The
- * record's time is that of the last packet, so a refresh changes nothing else.
+ * The replicated form of an nftables map element. The record's key consists of the key type (four
+ * bytes) and the element's key. The record's value consists of a format version, the data type, the
+ * lifetime and the data. The record's timestamp is the time of the last packet, so a further packet
+ * changes only that timestamp.
  *
  * @param map {@code FAMILY TABLE MAP}
  * @param key the element's key; packet marks are big-endian here and in {@code data}

@@ -82,7 +82,10 @@ final class NftMapRegistry {
     return trackers.get(name);
   }
 
-  /** See {@link NftSource#has}. */
+  /**
+   * Returns whether the last scan of the same map instance saw the element; see {@link
+   * NftSource#has}.
+   */
   boolean has(MapShape map, Bytes key) {
     NftMapTracker followed = trackers.get(map.name());
     return followed != null

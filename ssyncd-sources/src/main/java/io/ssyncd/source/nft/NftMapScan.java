@@ -22,7 +22,7 @@ final class NftMapScan {
   private boolean changed;
 
   /**
-   * @param clockSetbackMs the total of the clock's backward steps
+   * @param clockSetbackMs the sum of all backward steps of this host's wall clock
    * @param stopped when true, aborts the scan with a {@link CancellationException}
    */
   NftMapScan(NftMapTracker map, long clockSetbackMs, BooleanSupplier stopped) {

@@ -17,17 +17,17 @@ import java.util.concurrent.TimeUnit;
  * Thread-safe.
  *
  * <p>The kernel reports remaining lifetimes, so any delay in a measurement makes the computed
- * expiry too early. For an idle element, the latest measured expiry is therefore the most accurate.
- * While packets extend an expiry, the expiry is reported at intervals, and exactly once it stops
- * moving.
+ * expiry time too early. For an idle element, the latest of the computed expiry times is therefore
+ * the most accurate. While packets keep extending an expiry time, the new value is replicated only
+ * at intervals. The exact value is replicated when the expiry time stops changing.
  *
  * <p>Times are this host's clock plus all its backward steps; see
  * docs/internals/design/replicated-state.md.
  */
 final class NftMapTracker {
   /**
-   * An element that is absent from the first scan and from this many further scans must have been
-   * added later.
+   * The kernel's listing of a map can omit elements. An element that is absent from the first scan
+   * and from this many further scans is assumed to have been added later.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -72,8 +72,8 @@ final class NftMapTracker {
   private long firstScanEndMs;
 
   /**
-   * The number of further scans in which a new element may be an old one that the first listing
-   * omitted.
+   * The number of remaining scans in which a newly seen element may be an old element that the
+   * kernel omitted from the first listing.
    */
   private int staleCheckScansLeft;
 
@@ -131,8 +131,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Makes the next scan compare all elements with the replicated state. Called after changes were
-   * dropped.
+   * Makes the next scan compare all elements with the replicated state. Called after a full ingest
+   * queue has dropped changes.
    */
   synchronized void requestResync() {
     compareWithCluster = true;
@@ -162,7 +162,7 @@ final class NftMapTracker {
   /**
    * Processes an element that the kernel returned.
    *
-   * @param clockSetbackMs the total of the clock's backward steps
+   * @param clockSetbackMs the sum of all backward steps of this host's wall clock
    * @return whether a change was reported to the cluster
    */
   synchronized boolean onElementSeen(Element element, long clockSetbackMs) {
@@ -348,8 +348,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Removes those of the given elements that a lookup by key did not find either, or that no longer
-   * have an expiry, and reports their deletion.
+   * Removes the given elements from the cache and reports their deletion, unless the current scan
+   * has seen them with an expiry time. The caller must first have looked up the keys in the kernel.
    *
    * @return whether any deletion was reported
    */

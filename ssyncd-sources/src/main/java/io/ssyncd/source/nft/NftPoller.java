@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The thread that scans the nftables maps when they are due. One instance runs from a start of the
- * source until its stop.
+ * Runs on its own thread and scans each nftables map when its scan is due. A new instance is
+ * created each time {@link NftSource} starts.
  */
 final class NftPoller implements Runnable {
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -116,7 +116,10 @@ final class NftPoller implements Runnable {
     return pace;
   }
 
-  /** See {@link NftSource#has}. */
+  /**
+   * Returns whether this poller is replicating changes and saw the element in its last scan; see
+   * {@link NftSource#has}.
+   */
   boolean has(MapShape map, Bytes key) {
     return !stopped && !reporter.isStandby() && registry.has(map, key);
   }
@@ -277,8 +280,9 @@ final class NftPoller implements Runnable {
   }
 
   /**
-   * Returns the clock for measuring a scan's cost: the thread's CPU time, or elapsed time if the
-   * nft program does the work, because its CPU time is unavailable.
+   * Reads the clock that measures a scan's cost. That clock is normally the thread's CPU time. If
+   * the external nft program does the scan, elapsed time is used, because the program's CPU time is
+   * unavailable.
    */
   private static long costClockNanos(NftMaps from) {
     return from instanceof NftProgramMaps ? System.nanoTime() : ProcessorTime.nanos();

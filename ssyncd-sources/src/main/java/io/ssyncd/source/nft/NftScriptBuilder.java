@@ -15,7 +15,10 @@ final class NftScriptBuilder {
   private static final Pattern ERROR_LINE =
       Pattern.compile("/dev/stdin:(\\d+):[-0-9]+: Error: (?:Could not process rule: )?(.*)");
 
-  /** nft blames the wrong element for an error if a command exceeds one 64 KB netlink message. */
+  /**
+   * Commands are kept short, because nft reports the wrong element in an error if a command exceeds
+   * one 64 KB netlink message.
+   */
   private static final int MAX_ELEMENTS_PER_COMMAND = 300;
 
   private final StringBuilder text = new StringBuilder();

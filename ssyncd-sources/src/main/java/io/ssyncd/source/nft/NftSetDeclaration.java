@@ -85,7 +85,8 @@ record NftSetDeclaration(
   }
 
   /**
-   * Converts this declaration to the description that the source and the sink use.
+   * Converts this declaration to a {@link MapShape}, which also says whether the map can be
+   * replicated.
    *
    * @param tableHandle the kernel's ID for the table, which is never reused
    */

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * WriteBack#PAUSE}. Elements without an expiry are configuration and are ignored.
  */
 public final class NftSource implements SessionSource {
-  /** The single feed that covers all nftables maps. */
+  /** The single replication unit that covers all nftables maps. */
   public static final Feed FEED = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
   /**
@@ -69,9 +69,9 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Creates a source for maps that a sink also writes.
+   * Creates a source for maps into which ssyncd also restores replicated elements.
    *
-   * @param wasRecreated tests whether a map was re-created since the last write; must be
+   * @param wasRecreated tests whether a map was re-created since ssyncd last wrote to it; must be
    *     thread-safe
    */
   public NftSource(NftConfig config, MapsOpener opener, Predicate<MapShape> wasRecreated) {
@@ -79,10 +79,11 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Creates a source for maps whose sink remembers the records it wrote.
+   * Creates a source that can distinguish the elements that ssyncd wrote from those that clients
+   * created.
    *
-   * @param written returns the record that the sink last wrote for a key, or null; must be
-   *     thread-safe
+   * @param written returns the record that ssyncd last wrote to the kernel for a key, or null; must
+   *     be thread-safe
    */
   public NftSource(
       NftConfig config,
@@ -115,8 +116,8 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Starts polling in standby mode. That mode uses separate counters and warnings, because the
-   * source's status describes only the leader's work.
+   * Starts polling on a standby, to detect elements that clients create there. This mode uses
+   * separate counters and warnings, because the source's status describes only the leader's work.
    */
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {

@@ -17,7 +17,8 @@ final class NftStandbyChangeFilter {
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
   /**
-   * @param written returns the record that the sink last wrote for a key, or null if unknown
+   * @param written returns the record that ssyncd last wrote to the kernel for a key, or null if
+   *     unknown
    */
   NftStandbyChangeFilter(Function<SessionKey, @Nullable SessionRecord> written) {
     this.written = written;
@@ -41,15 +42,19 @@ final class NftStandbyChangeFilter {
         && element.usedMs() <= record.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS;
   }
 
-  /** See {@link io.ssyncd.node.SessionSource#reconcile}. */
+  /**
+   * Chooses between a client's local element and its replicated record. The local element wins,
+   * unless this host created it only recently and the replicated record has not expired. See {@link
+   * io.ssyncd.node.SessionSource#reconcile}.
+   */
   SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
     boolean live =
         NftEntry.of(replicated).filter(entry -> entry.endMs() > local.usedMs()).isPresent();
     if (!live || !created.isUnsettled(local.key(), local.usedMs())) {
       return local;
     }
-    // Advance the time beyond the expiry tolerance, so that the sink also replaces this host's
-    // element.
+    // Make the replicated record newer than the local element by more than the expiry tolerance, so
+    // that the next write to the kernel replaces the local element.
     return replicated.later(
         local.usedMs() - replicated.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS + 1);
   }

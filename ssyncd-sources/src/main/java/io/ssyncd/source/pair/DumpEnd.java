@@ -3,11 +3,11 @@ package io.ssyncd.source.pair;
 import java.time.Duration;
 
 /**
- * Detects the end of the legacy master's initial dump, which has no end marker. The master sends
- * all xt_recent entries, then all sessions as additions, and then live changes. The dump has
- * therefore ended when a frame arrives that cannot belong to it, or after a silence of {@link
- * #QUIET}. Neither test applies during the first {@link #QUIET}, because the master polls for
- * requests only every 0.6 s and sends live changes until then.
+ * Detects the end of the initial dump from the legacy master (the C++ ssyncd), which has no end
+ * marker. The master sends all xt_recent entries, then all sessions as additions, and then live
+ * changes. The dump has therefore ended when a frame arrives that cannot belong to it, or after a
+ * silence of {@link #QUIET}. Neither test applies during the first {@link #QUIET}, because the
+ * master polls for requests only every 0.6 s and sends live changes until then.
  *
  * <p>Not thread-safe.
  */

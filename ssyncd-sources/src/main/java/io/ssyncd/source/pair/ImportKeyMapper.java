@@ -8,9 +8,10 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts the pound.cfg positions in the legacy master's sessions to labels (stable IDs), using
- * this host's pound.cfg. A session keeps its positions if it was stored before all members
- * supported labels, or if the local file has no matching service.
+ * Converts the sessions of the legacy master (the C++ ssyncd), which identify services by their
+ * position in pound.cfg, to the stable IDs (labels) that the cluster uses. The conversion uses this
+ * host's pound.cfg. A session keeps its positions if it was stored before all members supported
+ * labels, or if the local file has no matching service.
  */
 final class ImportKeyMapper {
   private final Intake intake;

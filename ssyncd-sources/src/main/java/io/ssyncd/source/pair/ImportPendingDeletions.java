@@ -31,7 +31,8 @@ final class ImportPendingDeletions {
    * Adds a pending deletion.
    *
    * @param dueMs when to apply the deletion, by the monotonic clock
-   * @param masterLastUsedMs the record's latest use that the legacy master can have known of
+   * @param masterLastUsedMs when the record was last used, as far as the legacy master knew when it
+   *     deleted the record
    */
   void hold(SessionKey key, long dueMs, long masterLastUsedMs) {
     if (pending.containsKey(key)) {
@@ -69,8 +70,8 @@ final class ImportPendingDeletions {
   }
 
   /**
-   * Returns the record's latest use that the legacy master can have known of. A deletion must be
-   * pending for the key.
+   * Returns when the record was last used, as far as the legacy master knew when it deleted the
+   * record. A deletion must be pending for the key.
    */
   long masterLastUsedMs(SessionKey key) {
     return Objects.requireNonNull(pending.get(key), "no deletion is pending for this key")

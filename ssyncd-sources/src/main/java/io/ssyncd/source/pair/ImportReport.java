@@ -39,14 +39,14 @@ public record ImportReport(
     long tableFull) {
 
   /**
-   * The import counters of one record kind. Each frame also counts in exactly one of the other
-   * counters.
+   * The import counters of one record kind. Each frame counts in {@code frames} and in exactly one
+   * of the other counters.
    *
    * @param frames frames received
    * @param added records that were new to this import
    * @param updated changes to records that were already imported
    * @param unchanged records that the cluster already had in the same state
-   * @param thinned last-access updates skipped because of {@code http.thinning}
+   * @param thinned last-access updates that were throttled ({@code http.thinning})
    * @param older records for which the cluster has a newer version
    * @param expired records that had expired on arrival
    * @param removed deletions applied

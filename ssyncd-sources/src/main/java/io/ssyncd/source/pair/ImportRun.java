@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Imports records from a legacy master by acting as its backup. It requests a full dump and then
- * replicates live changes. After a connection failure, it reconnects with a backoff from 0.2 s to 5
- * s and requests a new dump. Only {@link #report} is thread-safe.
+ * Imports records from a legacy master (the C++ ssyncd) by acting as its backup. The import
+ * requests a full dump and then replicates live changes. After a connection failure, it reconnects
+ * with a backoff from 0.2 s to 5 s and requests a new dump. Only {@link #report} is thread-safe.
  */
 public final class ImportRun {
   /** How long a one-time import waits for an unreachable legacy master. */

@@ -14,7 +14,10 @@ import java.util.TreeMap;
 final class ImportedKeySet {
   private final int capacity;
 
-  /** The number of the connection on which the legacy master last sent each key. */
+  /**
+   * Maps each key to the sequence number of the connection on which the legacy master last sent
+   * that key.
+   */
   private final Map<SessionKey, Integer> lastConnectionByKey = new HashMap<>();
 
   private final Map<ImportRecordGroup, Integer> countByGroup = new HashMap<>();

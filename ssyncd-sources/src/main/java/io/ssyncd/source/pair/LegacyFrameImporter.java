@@ -47,7 +47,8 @@ final class LegacyFrameImporter {
   private long clears;
 
   /**
-   * @param intakeClosed returns true once the intake is permanently closed
+   * @param intakeClosed returns true once the ingest queue is permanently closed, which ends the
+   *     import
    */
   LegacyFrameImporter(
       Intake intake, BooleanSupplier intakeClosed, ImportOptions options, HostClock clock) {
@@ -72,8 +73,9 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Discards the pending deletions, because they may be a symptom of the master's failure, and
-   * replicates deferred entries.
+   * Called when the connection to the legacy master is lost. Discards the pending deletions,
+   * because they may be a symptom of the master's failure, and replicates the xt_recent entries
+   * that were awaiting timestamp conversion.
    */
   void onDisconnected() throws ImportOverException {
     discardPendingDeletions();
@@ -169,8 +171,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Tracks a record whose frame needed no mutation, if the record was imported earlier or the
-   * cluster already has it.
+   * Remembers the key of a record whose frame changed nothing, for the import statistics. Does so
+   * only if the record was imported earlier or the cluster already has it.
    */
   private void trackSkipped(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicated(key) != null) {
@@ -193,7 +195,7 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Returns the record's latest use that the legacy master can have known of when it deleted the
+   * Returns when the record was last used, as far as the legacy master knew when it deleted the
    * record.
    */
   private long masterLastUsedMs(SessionKey key) {
@@ -260,8 +262,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Replicates the deferred xt_recent entries, and the entries whose estimated times have been
-   * corrected.
+   * Replicates the xt_recent entries that were awaiting timestamp conversion, and the entries whose
+   * estimated times have been corrected.
    */
   void flushRecentEntries() throws ImportOverException {
     for (RecentKey key : entries.deferredKeys()) {
@@ -315,7 +317,9 @@ final class LegacyFrameImporter {
 
   /** When a record that the legacy master has deleted is deleted from the cluster. */
   private enum Deletion {
-    /** The record has reached the end of its lifetime. */
+    /**
+     * The deletion is applied immediately, because the record has reached the end of its lifetime.
+     */
     IMMEDIATE,
     /** The deletion is held back for the configured time. */
     DELAYED

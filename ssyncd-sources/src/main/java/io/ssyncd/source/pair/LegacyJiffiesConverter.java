@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LegacyJiffiesConverter {
   /**
-   * The shortest period over which 250 Hz and 300 Hz can be distinguished despite delayed updates.
+   * The minimum time for measuring the legacy master's tick rate. Over a shorter period, delayed
+   * updates could make 250 Hz and 300 Hz indistinguishable.
    */
   static final long MIN_MEASUREMENT_MS = 30_000;
 
@@ -45,10 +46,16 @@ final class LegacyJiffiesConverter {
   private final int rate;
   private OriginEstimate overallEstimate = new OriginEstimate();
 
-  /** The estimate from only the timestamps of the current connection. */
+  /**
+   * The estimate of when the master's jiffies counter was zero, based only on timestamps from the
+   * current connection.
+   */
   private OriginEstimate connectionEstimate = new OriginEstimate();
 
-  /** The estimate from only the live updates, excluding dumps. */
+  /**
+   * The estimate of when the master's jiffies counter was zero, based only on live updates and not
+   * on dumps.
+   */
   private OriginEstimate liveEstimate = new OriginEstimate();
 
   /** Whether a live update has arrived on the current connection. */
@@ -105,7 +112,8 @@ final class LegacyJiffiesConverter {
   }
 
   /**
-   * Refines the estimate with a timestamp that {@link #rejectionReason} has accepted.
+   * Uses a timestamp to refine the estimate of when the master's jiffies counter was zero. {@link
+   * #rejectionReason} must have accepted the timestamp.
    *
    * @param isLiveUpdate true for a live update, false for an entry of a dump
    */

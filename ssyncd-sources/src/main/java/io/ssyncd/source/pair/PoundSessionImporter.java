@@ -141,7 +141,10 @@ final class PoundSessionImporter {
 
   private static final int MAX_CACHED_FARMS = 1024;
 
-  /** See {@link ImportReport.Time#sessionLagMs}. */
+  /**
+   * Returns the smallest observed lag of a live session's timestamp behind this host's clock, or
+   * empty before the first live update.
+   */
   OptionalLong lagMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
   }

@@ -24,7 +24,7 @@ final class RecentEntryImporter {
    */
   static final int MAX_RAW_ENTRIES = 1 << 17;
 
-  /** Smaller corrections of an entry's time are not replicated. */
+  /** A correction of an entry's estimated time is replicated only if it exceeds this value. */
   static final long TOLERANCE_MS = 1_000;
 
   private final TableView table;
@@ -35,8 +35,9 @@ final class RecentEntryImporter {
   private int connection;
 
   /**
-   * Timestamps from earlier connections predate a reboot of the legacy master, which reset its
-   * jiffies counter.
+   * The sequence number of the first connection since the legacy master last rebooted. Timestamps
+   * from earlier connections cannot be converted again, because the reboot reset the jiffies
+   * counter.
    */
   private int firstConnectionSinceReboot;
 
@@ -121,8 +122,8 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Returns the deferred entry to replicate, or null if the entry is unknown, unchanged or
-   * outdated.
+   * Converts an entry that {@link #defer} stored, and returns the entry to replicate. Returns null
+   * if the entry is unknown, unchanged or outdated.
    */
   @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
     RawEntry row = rawEntries.get(key);
@@ -164,7 +165,7 @@ final class RecentEntryImporter {
     return again;
   }
 
-  /** Stores an entry that arrived in response to a request, not as a live event. */
+  /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
   private @Nullable RawEntry rowOfResponse(PairFrame.Entry frame) {
     return storeRawEntry(frame, /* live= */ false);
   }

@@ -18,8 +18,8 @@ public final class PollSchedule {
   static final double MAX_SHARE = 0.06;
 
   /**
-   * The additional share of one CPU for early scans that {@link #hint} triggers. Both shares
-   * together stay within 8 %.
+   * The additional share of one CPU for the early scans that {@link #hint} triggers. Scheduled and
+   * early scans together use at most 8 % of one CPU.
    */
   static final double HINT_SHARE = 0.02;
 
@@ -242,10 +242,13 @@ public final class PollSchedule {
     long due;
     int unchangedScans;
 
-    /** Whether a change hint brought the next scan forward. */
+    /**
+     * Whether the next scan was brought forward because an event suggested that the table has
+     * changed.
+     */
     boolean hinted;
 
-    /** The earliest time at which a change hint may trigger another scan. */
+    /** The earliest time at which an event may trigger another early scan of this table. */
     long nextHintAllowedNanos;
 
     void recordCost(long nanos) {

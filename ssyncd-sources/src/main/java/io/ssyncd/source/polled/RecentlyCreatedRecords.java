@@ -8,14 +8,14 @@ import java.util.Objects;
 
 /**
  * Remembers the records that this host created because it had none for a client. If the cluster
- * already had a record, the client was rebalanced by accident. The client then keeps its earlier
- * backend, unless it stays on the new backend for {@link #SETTLE_TIME}. Only recent records are
- * remembered; for the others, the newer record wins. Thread-safe.
+ * already had a record for that client, the client was moved to another backend by accident. The
+ * replicated backend then wins, unless the client stays on the new backend for {@link
+ * #SETTLE_TIME}. For records that are no longer remembered, the newer record wins. Thread-safe.
  */
 public final class RecentlyCreatedRecords {
   /**
-   * How long a client must use a new backend before that backend wins. This is longer than a VIP
-   * stays on a balancer in transit during a failover.
+   * How long a client must use a new backend before that backend replaces the replicated one. This
+   * is longer than the VIP stays on an intermediate balancer during a failover.
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
@@ -41,8 +41,8 @@ public final class RecentlyCreatedRecords {
   }
 
   /**
-   * Records that this host deleted a record on purpose, so that the client's next record is not
-   * treated as an accidental rebalancing.
+   * Records that this host deleted a record on purpose, so that the client's next backend is not
+   * treated as an accidental change.
    */
   public synchronized void onDeleted(SessionKey key, long atMs) {
     put(key, new Entry(LONG_AGO, atMs));

@@ -17,7 +17,8 @@ public final class StandbyAdapter implements Intake {
   private final Predicate<SessionRecord> fromClient;
 
   /**
-   * @param fromClient returns false for a record that standby sync may have written itself
+   * @param fromClient returns false for a record that ssyncd itself may have written to this
+   *     standby's kernel
    */
   public StandbyAdapter(StandbyIntake target, long sinceMs, Predicate<SessionRecord> fromClient) {
     this.target = target;
@@ -42,6 +43,7 @@ public final class StandbyAdapter implements Intake {
 
   @Override
   public void replaced() {
-    // Nothing to do: standby sync or the next promotion refills a re-created table.
+    // Nothing to do, because a re-created table is refilled by the standby's regular writes or when
+    // this member becomes the leader.
   }
 }

@@ -23,7 +23,10 @@ final class CanarySession {
   /** A placeholder address. Pound selects the backend by its position and only logs the address. */
   private static final Bytes ADDRESS = Bytes.utf8("0.0.0.0");
 
-  /** One second after 1970 began, because Pound interprets 0 as the current time. */
+  /**
+   * The dummy session's last access, one second after the Unix epoch. The value cannot be 0,
+   * because Pound interprets 0 as the current time.
+   */
   private static final long LAST_ACCESS_MS = 1000;
 
   private CanarySession() {}
@@ -42,9 +45,10 @@ final class CanarySession {
   }
 
   /**
-   * Creates the canary for one dump, in the first service that has sticky sessions and a backend.
+   * Creates the dummy session for one dump, in the first service that has sticky sessions and a
+   * backend.
    *
-   * @param number distinguishes this canary from earlier ones that are still in Pound
+   * @param number distinguishes this dummy session from earlier ones that are still in Pound
    * @return empty if the farm has no such service
    */
   static Optional<HttpSession> create(FarmConfig farm, String name, long number) {

@@ -12,8 +12,8 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
   /** The way in which the end of a dump was detected. Pound sends no end marker. */
   public enum End {
     /**
-     * Pound read a marker frame that was sent after it had read the dump request, so the dump is
-     * complete.
+     * The dump is known to be complete, because Pound has read a marker frame that ssyncd sent
+     * after the dump request.
      */
     MARKER,
     /** No data arrived for a while. The dump may be incomplete if Pound is slow. */

@@ -21,10 +21,16 @@ import org.jspecify.annotations.Nullable;
 final class DumpEndDetector {
   /** The socket operations that are needed to detect the end of a dump. */
   interface DumpSocket {
-    /** See {@link SocketQueue#sendQueueBytes()}. */
+    /**
+     * Returns the amount of sent data that Pound has not read yet, or empty if the kernel does not
+     * report it.
+     */
     OptionalInt sendQueueBytes();
 
-    /** See {@link SocketQueue#receiveQueueBytes()}. */
+    /**
+     * Returns the number of received bytes that are waiting to be read, or empty if the kernel does
+     * not report it.
+     */
     OptionalInt receiveQueueBytes();
 
     /**
@@ -57,8 +63,9 @@ final class DumpEndDetector {
   }
 
   /**
-   * The delay between Pound's reading of the dump request and the sending of the marker frame. It
-   * is about 10,000 times what one {@code recv} call needs to move on to the next buffer.
+   * How long to wait after Pound has read the dump request before sending the marker frame. The
+   * delay keeps Pound from reading both frames in one {@code recv} call, with a safety factor of
+   * about 10,000.
    */
   static final long MARKER_DELAY_NANOS = 5_000_000;
 
@@ -157,8 +164,8 @@ final class DumpEndDetector {
 
   private void checkMarkerRead(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
-    // The send queue also becomes empty when Pound dies, because the kernel discards it after the
-    // hangup. So check the queue first and the hangup second.
+    // Check for a hang-up after reading the queue size, because the kernel also empties the send
+    // queue when Pound dies.
     if (unsent.isEmpty() || unsent.getAsInt() != 0 || socket.isPeerClosed()) {
       return;
     }

@@ -250,8 +250,8 @@ public final class FarmFile {
   }
 
   /**
-   * Returns the session TTL in Pound's running configuration, or 0 if unknown. The key may use
-   * labels or positions.
+   * Returns the session TTL in Pound's running configuration, or 0 if unknown. The key may identify
+   * its service by stable IDs or by positions in pound.cfg.
    */
   long ttlMs(HttpKey key) {
     PoundFarm read = running();
@@ -279,7 +279,10 @@ public final class FarmFile {
         && !clock.wasSetForwardWithin(ttl);
   }
 
-  /** Returns the session's service, or null if unknown. The key may use labels or positions. */
+  /**
+   * Returns the session's service, or null if unknown. The key may identify its service by stable
+   * IDs or by positions in pound.cfg.
+   */
   FarmConfig.@Nullable Service service(HttpKey key) {
     PoundFarm known = farm();
     return known == null ? null : known.service(key);

@@ -30,7 +30,8 @@ final class FarmLabels {
   private final Map<Long, Set<Long>> backendsByPort = new HashMap<>();
 
   /**
-   * A listener ID and a service ID, which are either both positions in pound.cfg or both labels.
+   * A listener ID and a service ID, which are either both positions in pound.cfg or both labels
+   * (stable IDs).
    */
   private record ServiceKey(long listener, long service) {
     static ServiceKey of(HttpKey key) {
@@ -39,8 +40,8 @@ final class FarmLabels {
   }
 
   /**
-   * A service's claim to a label. A low-priority claim counts only if the label has no other kind
-   * of claim.
+   * Records that a service could be identified by a certain label (stable ID). A low-priority claim
+   * counts only if all claims to that label have low priority.
    */
   private record LabelClaim(LabelledService service, boolean lowPriority) {}
 
@@ -55,8 +56,8 @@ final class FarmLabels {
     final long[] backendLabels;
 
     /**
-     * Maps each backend label to its position. Among identical backends, the first enabled one is
-     * used.
+     * Maps each backend's label (stable ID) to its position in pound.cfg. Among identical backends,
+     * the first enabled one is used.
      */
     final Map<Long, Integer> backendPositions = new HashMap<>();
 
@@ -76,18 +77,18 @@ final class FarmLabels {
       }
     }
 
-    /** Converts a session key of this service from pound.cfg positions to labels. */
+    /** Converts a session key of this service from pound.cfg positions to labels (stable IDs). */
     HttpKey toLabelledKey(HttpKey positions) {
       return new HttpKey(positions.farm(), port, label, positions.key());
     }
 
-    /** Converts a session key of this service from labels to pound.cfg positions. */
+    /** Converts a session key of this service from labels (stable IDs) to pound.cfg positions. */
     HttpKey toPositionalKey(HttpKey labelled) {
       return new HttpKey(labelled.farm(), listener, service, labelled.key());
     }
   }
 
-  /** Computes labels for only the services that have sticky sessions. */
+  /** Computes labels (stable IDs) for only the services that have sticky sessions. */
   static FarmLabels forStickyServices(FarmConfig config, List<PoundServiceIdentity> services) {
     return new FarmLabels(
         config,
@@ -98,7 +99,7 @@ final class FarmLabels {
     return config.listeners().get(service.listener()).services().get(service.service());
   }
 
-  /** Computes labels for the given services of a farm. */
+  /** Computes labels (stable IDs) for the given services of a farm. */
   FarmLabels(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
     Map<LabelledService, List<ServiceKey>> texts = new LinkedHashMap<>();
@@ -123,8 +124,8 @@ final class FarmLabels {
   }
 
   /**
-   * Assigns a label to its only claimant, or marks the label as ambiguous if several services claim
-   * it.
+   * Assigns a label (stable ID) to the only service that it matches, or marks the label as
+   * ambiguous if it matches several services.
    */
   private void resolveLabelOwner(ServiceKey label, List<LabelClaim> owners) {
     List<LabelClaim> first = owners.stream().filter(owner -> !owner.lowPriority()).toList();
@@ -152,14 +153,14 @@ final class FarmLabels {
   }
 
   /**
-   * Returns the service that the key's labels identify, or null if they match no service or
-   * several.
+   * Returns the service that the key's labels (stable IDs) identify, or null if they match no
+   * service or several.
    */
   @Nullable LabelledService findByLabel(HttpKey labels) {
     return byLabel.get(ServiceKey.of(labels));
   }
 
-  /** Returns whether the key's labels match more than one service. */
+  /** Returns whether the key's labels (stable IDs) match more than one service. */
   boolean isAmbiguous(HttpKey labels) {
     return ambiguous.contains(ServiceKey.of(labels));
   }

@@ -32,13 +32,17 @@ public final class MaintenanceLink {
   private volatile @Nullable Warning failure;
   private volatile @Nullable AppliedOverrides applied;
 
-  /** The overrides that were last applied to, or read from, a Pound process. */
+  /**
+   * The encoded list of disabled and enabled services and backends that was last applied to, or
+   * read from, a Pound process.
+   */
   private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
-   * Loads the saved overrides, if any.
+   * Creates the link, and loads the saved list of disabled and enabled services and backends, if
+   * any.
    *
-   * @param stateDirectory a private directory in which the overrides are saved
+   * @param stateDirectory a private directory in which that list is saved
    */
   public MaintenanceLink(PoundLink link, PoundctlTool tool, Optional<Path> stateDirectory) {
     this.link = link;
@@ -116,8 +120,8 @@ public final class MaintenanceLink {
     try {
       PoundOverrides now = PoundOverrides.of(farm, poundctl.readDisabledState());
       if (link.currentConnection()
-          // Use the result only if the connection is unchanged, because a restarted Pound may
-          // otherwise have responded.
+          // Use the result only if the connection is unchanged. Otherwise the result may come from
+          // a restarted Pound.
           == connection) {
         learn(now.encode());
         applied = new AppliedOverrides(link.lastProcess(), now.encode());
@@ -129,8 +133,9 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Applies the known overrides to the local Pound. Does nothing if they were already applied to
-   * this process, so later manual changes are preserved.
+   * Disables and enables the local Pound's services and backends to match the leader's Pound. Does
+   * nothing if the same list was already applied to this process, so later manual changes are
+   * preserved.
    *
    * @return descriptions of the services and backends that were disabled or enabled
    */
@@ -181,8 +186,8 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Retries poundctl on a follower after a failure, and clears the warning on success. The
-   * overrides are then applied at the next write.
+   * Retries poundctl on a follower after a failure, and clears the warning on success. Services and
+   * backends are then disabled or enabled at the next write to Pound.
    */
   public void askAgain() throws InterruptedException {
     if (failure != null) {

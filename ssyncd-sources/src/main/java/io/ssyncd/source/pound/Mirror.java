@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A local copy of the sessions that one Pound process has reported since the first connection to
- * it. A session can be deleted from the cluster for being absent from a dump only if it was in this
- * copy.
+ * it. If a session is missing from Pound's dump, the session is deleted from the cluster only if it
+ * was in this copy.
  *
  * <p>The socket reader thread adds sessions, and any thread may read. The lock is held for one
  * session at a time. Sessions beyond {@link #bound()} are counted and ignored.
@@ -84,7 +84,10 @@ public final class Mirror {
     return sessions.view();
   }
 
-  /** Reads the dump generation, which is stored in the last eight bytes of an encoded session. */
+  /**
+   * Returns the sequence number of the dump in or after which Pound last reported the session. The
+   * number is stored in the last eight bytes of the encoded session.
+   */
   private static long generation(PackedView.Cursor at) {
     return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
   }
@@ -172,7 +175,7 @@ public final class Mirror {
         sessions.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
   }
 
-  /** Updates the source's bookkeeping for a session, if the session still exists. */
+  /** Applies a change to a stored session's replication state, if the session still exists. */
   synchronized void update(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);
     if (now != null) {
@@ -210,8 +213,8 @@ public final class Mirror {
   }
 
   /**
-   * Removes the sessions that match {@code test} and were last reported before the given dump
-   * generation.
+   * Removes the sessions that match {@code test} and that Pound last reported before the dump with
+   * the given sequence number.
    *
    * @return the removed sessions
    */
@@ -230,8 +233,8 @@ public final class Mirror {
   }
 
   /**
-   * Checks the generation again under the lock, because the reader thread may have updated the
-   * session meanwhile.
+   * Removes one session if Pound has not reported it since the given dump. The condition is checked
+   * again under the lock, because the reader thread may have updated the session meanwhile.
    */
   private synchronized void removeIfNotSeenSince(
       long generation, HttpKey key, List<Mirrored> absent) {

@@ -7,13 +7,14 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A copy of one session in the {@link Mirror}, with the source's bookkeeping. The source's lock
- * guards {@link #reported} and {@link #notAdopted}, and their setters write through to the mirror.
+ * One session in the local copy of Pound's sessions ({@link Mirror}), with its replication state.
+ * The lock of {@link PoundSource} guards {@link #reported} and {@link #notAdopted}, and their
+ * setters write through to the mirror.
  *
  * <p>The encoding is {@code listener u32 | service u32 | n u8, key[n] | value | last replicated |
  * not adopted | generation i64}. A value is {@code backend u32 | n u8, address[n] | lastAccessMs
- * i64}. Each of the two bookkeeping fields is {@code 0 u8} if absent, {@code 1 u8} if equal to the
- * session, and otherwise {@code 2 u8 | value}.
+ * i64}. Each of the two replication state fields is {@code 0 u8} if absent, {@code 1 u8} if equal
+ * to the session, and otherwise {@code 2 u8 | value}.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

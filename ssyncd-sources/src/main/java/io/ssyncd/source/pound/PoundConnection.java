@@ -45,8 +45,8 @@ public final class PoundConnection {
   private volatile @Nullable Dump lastDump;
 
   /**
-   * Counts session writes. Comparing it with its value at the last dump request shows whether
-   * events may have been missed.
+   * The number of writes of sessions to Pound. Pound sends no events while it processes a write, so
+   * events may have been missed if this number has changed since the last dump request.
    */
   private final AtomicLong sends = new AtomicLong();
 
@@ -257,7 +257,10 @@ public final class PoundConnection {
     }
   }
 
-  /** Calls {@link #dump} with a canary session, which shows whether Pound sends session events. */
+  /**
+   * Writes a dummy session and then calls {@link #dump}. The result shows whether Pound sends
+   * session events.
+   */
   public Dump dumpWithCanary() throws IOException, InterruptedException {
     return dump(/* prove= */ true);
   }
@@ -335,7 +338,8 @@ public final class PoundConnection {
       asked = true;
     } finally {
       if (!asked) {
-        // The request was not sent, so the silence must not be mistaken for an empty dump.
+        // The request was not sent, so the lack of a response must not be mistaken for an empty
+        // dump.
         dump = null;
       }
     }

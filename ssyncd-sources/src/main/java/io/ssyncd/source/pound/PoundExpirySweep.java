@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds replicated sessions that no Pound will delete, because their Pound died or its deletion
- * event was lost. A session qualifies after its TTL, plus the refresh throttling interval, plus the
- * grace period in {@link PoundLinkConfig.Expiry}.
+ * event was lost. A session qualifies after its TTL, plus the minimum interval between replicated
+ * last-access updates, plus the grace period in {@link PoundLinkConfig.Expiry}.
  *
  * <p>If the service no longer exists or Pound's running configuration is unknown, {@link
  * FarmFile#fallbackTtlMs} replaces the TTL. With an unknown running configuration, sessions that

@@ -141,7 +141,10 @@ public final class PoundFarm {
     return HttpKey.FIRST_LABEL + Long.parseLong(name.substring(name.lastIndexOf(':') + 1));
   }
 
-  /** Returns whether exactly one listener uses the port that the label encodes. */
+  /**
+   * Returns whether exactly one listener uses the port that {@code portLabel}, a listener's stable
+   * ID, encodes.
+   */
   boolean hasSingleListenerOn(long portLabel) {
     return IntStream.range(0, config.listeners().size())
             .filter(listener -> portLabel(listener) == portLabel)
@@ -262,8 +265,8 @@ public final class PoundFarm {
   public record Place(@Nullable HttpSession session, @Nullable Reason reason) {}
 
   /**
-   * Maps a replicated session, which may use labels or positions, to the positions in this
-   * pound.cfg.
+   * Maps a replicated session to the listener, service and backend positions in this pound.cfg. The
+   * session may use stable IDs (labels) or positions.
    */
   public Place place(HttpSession session) {
     HttpKey key = session.key();
@@ -307,8 +310,8 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether the key needs no relabelling: it has its service's preferred label, or its
-   * label matches no service. Returns false for a key with positions.
+   * Returns whether the key can stay as it is, because it already has its service's preferred
+   * stable ID (label) or matches no service. Returns false for a key that uses pound.cfg positions.
    */
   boolean hasCurrentLabel(HttpKey key) {
     if (!key.isLabelled()) {
@@ -331,8 +334,8 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns the listener's port from a key with labels, or empty if the key uses pound.cfg
-   * positions.
+   * Returns the listener's port from a key with stable IDs (labels), or empty if the key uses
+   * pound.cfg positions.
    */
   public static Optional<Integer> port(HttpKey key) {
     return key.isLabelled()

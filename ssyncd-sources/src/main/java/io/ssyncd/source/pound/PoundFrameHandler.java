@@ -52,7 +52,7 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Returns the generation number for a dump that is about to be requested. Sessions that Pound
+   * Returns the sequence number for a dump that is about to be requested. Sessions that Pound
    * reports from now on are tagged with this number.
    */
   long nextGeneration() {
@@ -162,8 +162,8 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Records whether a deletion was early or a normal expiry. An unknown session counts as expired,
-   * because expired sessions are pruned from {@link #sent}.
+   * Records whether Pound deleted a session early or at its normal expiry. An unknown session
+   * counts as expired, because ssyncd forgets the sessions that it wrote once they have expired.
    */
   private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
     if (isUnexpired(reported) || isUnexpired(written)) {

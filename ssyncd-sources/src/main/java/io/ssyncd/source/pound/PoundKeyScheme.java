@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Converts Pound's session keys to replicated keys. Replicated keys normally use labels (stable
- * IDs). They use pound.cfg positions while a member runs the first release, or if the farm's
- * configuration is unknown.
+ * IDs). They use pound.cfg positions while any member runs a release without label support, or if
+ * the farm's configuration is unknown.
  */
 sealed interface PoundKeyScheme {
   /**
@@ -63,7 +63,8 @@ sealed interface PoundKeyScheme {
     public @Nullable HttpSession findReplicated(TableView table, HttpKey positions) {
       HttpSession replicated = (HttpSession) farm.labelled(positions).map(table::get).orElse(null);
       if (replicated == null) {
-        // Fall back to a session that was stored by position before the cluster supported labels.
+        // Fall back to a session that was stored by its pound.cfg position before the cluster
+        // supported stable IDs.
         HttpSession old = (HttpSession) table.get(positions);
         return old == null ? null : farm.place(old).session();
       }

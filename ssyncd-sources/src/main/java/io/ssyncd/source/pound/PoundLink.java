@@ -21,9 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Maintains the single connection to a farm's Pound, which the source and the sink share because a
- * second connection would stop the events on the first. Every member keeps the link open from
- * {@link #open} to {@link #close}, and reconnects after failures.
+ * Maintains the single connection to a farm's Pound. The code that reads sessions and the code that
+ * writes them share this connection, because a second connection would stop the events on the
+ * first. Every member keeps the link open from {@link #open} to {@link #close}, and reconnects
+ * after failures.
  *
  * <p>A dedicated thread only reads the socket, because Pound's HTTP traffic stalls after about 278
  * unread frames. Slower work runs on the executor.
@@ -88,7 +89,10 @@ public final class PoundLink implements AutoCloseable {
     return farm;
   }
 
-  /** Returns the converter between Pound's timestamps and cluster time. */
+  /**
+   * Returns the converter between Pound's timestamps and the clock that the cluster's members
+   * share.
+   */
   public PoundTime time() {
     return time;
   }
@@ -147,14 +151,15 @@ public final class PoundLink implements AutoCloseable {
     return frames.globalServiceEventCount();
   }
 
-  /** Records that the sink has written the replicated sessions to the given Pound process. */
+  /** Records that the replicated sessions have been written to the given Pound process. */
   public void written(PeerProcess process) {
     lastWrittenProcess = process;
   }
 
   /**
-   * Returns whether the connected Pound needs a full write, because it is not the process that was
-   * last written or because the clock has since stepped forward.
+   * Returns whether all replicated sessions must be written to the connected Pound. That is the
+   * case if this Pound process has not received them yet, or if the clock has since stepped
+   * forward.
    */
   public boolean isUnwritten() {
     PoundConnection now = connection;
@@ -210,17 +215,17 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  /** Sets the sink's callback for sessions that Pound has deleted. The callback must not block. */
+  /** Sets the callback for sessions that Pound has deleted. The callback must not block. */
   public void whenGone(Consumer<HttpKey> callback) {
     frames.setDeletionCallback(callback);
   }
 
-  /** Returns the sessions that the sink has sent since the last dump. */
+  /** Returns the sessions that ssyncd has written to Pound since the last session dump. */
   public SentSessions sent() {
     return sent;
   }
 
-  /** Returns whether standby sync should now verify its writes with a dump. */
+  /** Returns whether a standby should now request a session dump to verify its writes to Pound. */
   public boolean isReadBackDue() {
     return isUnwritten() || sent.isFull() || frames.isReadBackDue();
   }

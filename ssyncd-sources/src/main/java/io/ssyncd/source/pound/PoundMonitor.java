@@ -20,8 +20,8 @@ public final class PoundMonitor {
   private static final Duration PING_INTERVAL = Duration.ofSeconds(30);
 
   /**
-   * Applies when Pound runs in another PID namespace, so that {@code /proc} does not show its
-   * state.
+   * The ping interval for a Pound in another PID namespace, whose state {@code /proc} does not
+   * show.
    */
   private static final Duration PING_INTERVAL_WITHOUT_PROC = Duration.ofSeconds(1);
 

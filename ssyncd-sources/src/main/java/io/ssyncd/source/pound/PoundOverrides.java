@@ -25,7 +25,10 @@ final class PoundOverrides {
   private final Map<Label, Boolean> changes;
   private final boolean complete;
 
-  /** Identifies a listener, service or backend by stable IDs. Levels that do not apply are 0. */
+  /**
+   * Identifies a listener, service or backend by stable IDs. The backend ID is 0 for a service, and
+   * both the service and backend IDs are 0 for a listener.
+   */
   private record Label(long listener, long service, long backend) {}
 
   private PoundOverrides(Map<Label, Boolean> changes, boolean complete) {

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds session deletions from Pound until they are committed. A balancer that cannot reach its
- * backends deletes all their sessions, often just before a failover. An early deletion is therefore
- * delayed, and is discarded if the session reappears or its service loses all sessions.
+ * backends deletes all their sessions, often just before a failover. The deletion of an unexpired
+ * session is therefore delayed, and is discarded if the session reappears or its service loses all
+ * sessions.
  *
  * <p>A reported deletion stays here until it is committed, so that it can be reported again if it
  * was lost. Deletions beyond the capacity are only counted, and the leader expires those sessions

@@ -33,7 +33,7 @@ record PoundServiceIdentity(
   }
 
   /**
-   * A string that can be hashed into a service's label.
+   * A string whose hash can serve as a service's label (stable ID).
    *
    * @param yieldsToUnnamedService whether an unnamed service with the same string takes precedence
    *     over this service

@@ -19,12 +19,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ingests the sessions of one farm's Pound. It first publishes the differences from the replicated
- * state, and then each change. Last-access updates are throttled, and deletions of unexpired
- * sessions are delayed.
+ * Reads the sessions of one farm's Pound and submits them for replication. The source first
+ * publishes the differences from the replicated state, and then each change. Last-access updates
+ * are throttled, and deletions of unexpired sessions are delayed.
  *
- * <p>Three threads use this class: the node's thread, the socket reader thread and the endpoint's
- * worker. One lock guards all state, and is held for one session at a time. The reader thread never
+ * <p>Three threads use this class: the node's event loop, the socket reader thread and a worker
+ * thread. One lock guards all state, and is held for one session at a time. The reader thread never
  * queries the replicated state.
  */
 public final class PoundSource implements SessionSource {
@@ -41,14 +41,14 @@ public final class PoundSource implements SessionSource {
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
   /**
-   * Stays set after ingest starts, in order to receive the session events that {@link #publisher}
-   * does not handle yet.
+   * Publishes session changes while this member is a standby. The field stays set after this member
+   * becomes the leader, to receive the session events that {@link #publisher} does not handle yet.
    */
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * The clock error at which a rewrite of Pound's sessions was last requested. Only the worker
-   * thread uses this field.
+   * The wall clock's offset from the cluster's time when a rewrite of Pound's sessions was last
+   * requested. Only the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -122,8 +122,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Updates whether standby mode identifies sessions by label or by position. The reader thread
-   * must not query that itself.
+   * Updates whether a standby's sessions are replicated with stable IDs or with pound.cfg
+   * positions. Runs on the worker thread, because the socket reader thread must not query the
+   * cluster's state.
    */
   private void refreshStandbyNaming() {
     StandbySessionPublisher current;
@@ -159,7 +160,7 @@ public final class PoundSource implements SessionSource {
 
   /**
    * Returns whether this source may publish the sessions of the given Pound process. If Pound was
-   * restarted, notifies the intake once.
+   * restarted, requests once that the replicated sessions be written to the new process.
    */
   private boolean verifyProcess(PeerProcess process) {
     Intake to;
@@ -198,9 +199,10 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Chooses whether sessions are identified by label or by position in pound.cfg. Positions are
-   * used if some member cannot read labels, or if Pound's loaded configuration is unknown.
-   * Positions agree on most members, and the others reject a session whose backend address differs.
+   * Chooses whether replicated sessions identify their service by stable IDs (labels) or by
+   * positions in pound.cfg. Positions are used if some member cannot read labels, or if Pound's
+   * loaded configuration is unknown. Positions are usually the same on all members. A member with a
+   * different order rejects a session whose backend address does not match.
    */
   private PoundKeyScheme selectNaming() {
     Intake to;
@@ -218,7 +220,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Moves the farm's replicated sessions to the keys that result from the current service labels.
+   * Moves the farm's replicated sessions to the keys that result from the services' current stable
+   * IDs.
    */
   private void relabel() {
     Intake to = activeIntake();
@@ -246,10 +249,10 @@ public final class PoundSource implements SessionSource {
   /**
    * Publishes the sessions that are missing or older in the replicated state. Deletes nothing.
    *
-   * <p>Only sessions that Pound reported in or after dump {@code sinceDump} are considered. Older
-   * entries in the mirror may be gone from Pound and rightly deleted from the replicated state,
-   * because an inconclusive dump does not remove them from the mirror. If Pound still has such a
-   * session, its next event publishes it.
+   * <p>Only sessions that Pound reported in or after dump {@code sinceDump} are considered. The
+   * local copy of Pound's sessions may contain older entries that Pound and the cluster have
+   * already deleted, because an inconclusive dump removes nothing from that copy. If Pound still
+   * has such a session, the session's next event publishes it.
    */
   private void publishDifferences(PoundKeyScheme naming, long sinceDump) {
     Long run;
@@ -263,7 +266,7 @@ public final class PoundSource implements SessionSource {
     if (run == null || to == null) {
       return;
     }
-    // Relabelling runs first, so that newer local sessions overwrite the relabelled ones.
+    // The keys were migrated first, so that newer local sessions overwrite the migrated ones.
     relabel();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
@@ -351,8 +354,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Compares all sessions again if their key format has changed. That happens when all members
-   * start to support labels, or when Pound's loaded configuration becomes known.
+   * Compares all of Pound's sessions with the replicated state again if the key format has changed.
+   * That happens when all members start to support stable service IDs, or when Pound's loaded
+   * configuration becomes known.
    */
   private void resyncIfNamingChanged() {
     PoundKeyScheme now = selectNaming();
@@ -399,8 +403,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns the intake if this source is publishing and Pound is connected and sending session
-   * events; otherwise null. Without session events, no session may be deleted or expired.
+   * Returns the ingest queue if this source is publishing and Pound is connected and sending
+   * session events; otherwise null. Without session events, no session may be deleted or expired.
    */
   private @Nullable Intake activeIntake() {
     PoundConnection now = link.currentConnection();
@@ -453,7 +457,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Counts Pound's reports of sessions that cannot be replicated because their service is unknown.
+   * Returns how many of Pound's session reports were not replicated because their service is
+   * unknown.
    */
   public long untold() {
     synchronized (lock) {

@@ -42,7 +42,10 @@ public final class PoundTime {
     errors.add(lowestErrorMs);
   }
 
-  /** Returns and remembers the current {@link HostClock#errorMillis}. */
+  /**
+   * Returns the wall clock's current offset from the cluster's time ({@link
+   * HostClock#errorMillis}), and remembers the offset for later conversions.
+   */
   public synchronized long errorMs() {
     long error = clock.errorMillis();
     lowestErrorMs = Math.min(lowestErrorMs, error);

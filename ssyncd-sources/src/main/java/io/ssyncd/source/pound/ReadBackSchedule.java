@@ -4,8 +4,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a standby sync write is verified by a dump of Pound's sessions. Thread-safe;
- * times are {@link System#nanoTime} values.
+ * Decides when a standby should request a dump of Pound's sessions to verify the sessions that it
+ * wrote. Thread-safe; times are {@link System#nanoTime} values.
  *
  * <p>A dump has two costs. A failover must wait for it to finish. Also, Pound 2.8a.15 dumps its
  * sessions without locking, so it can crash if it removes expired sessions at the same time.
@@ -27,8 +27,8 @@ final class ReadBackSchedule {
   private static final int SMALL_FARM_SESSIONS = 1_000;
 
   /**
-   * The minimum time between dumps of a larger farm. More frequent dumps of a fast-growing farm
-   * would make the writes fall behind.
+   * The minimum time between dumps of a farm with more than {@link #SMALL_FARM_SESSIONS} sessions.
+   * More frequent dumps of a fast-growing farm would make the writes fall behind.
    */
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 

@@ -45,10 +45,10 @@ public final class SentSessions {
   }
 
   /**
-   * Removes expired sessions from this set and from the mirror, because Pound does not report most
-   * deletions that happen during a write. The cost is proportional to the number of added sessions.
-   * Call this method only on a standby's writing thread; a leader replicates such deletions after a
-   * dump.
+   * Removes expired sessions from this set and from the local copy of Pound's sessions, because
+   * Pound does not report most deletions that happen during a write. The amortised cost is
+   * proportional to the number of added sessions. Call this method only on a standby's writing
+   * thread; a leader replicates such deletions after a dump.
    */
   public void pruneIfDue() {
     if (addedSincePruning >= Math.max(MIN_ADDED_PER_PRUNING, (size() + reported.size()) / 4)) {

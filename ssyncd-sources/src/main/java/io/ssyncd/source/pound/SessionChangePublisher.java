@@ -57,8 +57,9 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Restarts publishing, or stops it if {@code to} is null. A new intake means that this member has
-   * just become leader, so the {@code http.adopt} policy applies to Pound's existing sessions.
+   * Restarts publishing to the ingest queue {@code to}, or stops publishing if {@code to} is null.
+   * A different queue than before means that this member has just become leader, so the {@code
+   * http.adopt} policy applies to Pound's existing sessions.
    */
   void reset(@Nullable Intake to) {
     runId++;
@@ -93,7 +94,8 @@ final class SessionChangePublisher {
    * Starts publishing changes with the given key format, so that a comparison with the replicated
    * state may begin.
    *
-   * @return the ID of the current run, or null if publishing is not allowed in the current state
+   * @return an ID that stays valid until the next {@link #reset}, or null if publishing is not
+   *     allowed in the current state
    */
   @Nullable Long reporting(PoundKeyScheme by) {
     if (state != State.WAITING && state != State.REPORTING) {
@@ -104,12 +106,18 @@ final class SessionChangePublisher {
     return runId;
   }
 
-  /** Returns the key format of published sessions: labels or positions. */
+  /**
+   * Returns the key format of published sessions, which uses either stable IDs or pound.cfg
+   * positions.
+   */
   PoundKeyScheme naming() {
     return naming;
   }
 
-  /** Returns whether the run with the given ID is still current and is publishing changes. */
+  /**
+   * Returns whether changes are being published and {@link #reset} has not been called since the
+   * given ID was issued.
+   */
   boolean reporting(long sinceRun) {
     return runId == sinceRun && state == State.REPORTING;
   }
@@ -179,7 +187,9 @@ final class SessionChangePublisher {
     return intake == null ? 0 : notAdopted;
   }
 
-  /** Counts Pound's reports of sessions that match no service in its configuration. */
+  /**
+   * Returns how many of Pound's session reports matched no service or backend in its configuration.
+   */
   long unknownServiceCount() {
     return unknownServiceCount;
   }

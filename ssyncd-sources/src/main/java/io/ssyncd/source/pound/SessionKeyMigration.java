@@ -6,9 +6,9 @@ import io.ssyncd.table.TableView;
 import java.util.List;
 
 /**
- * Moves replicated sessions to the keys that the farm's current service labels produce. This
- * affects sessions that were stored or saved before labels existed, and sessions of renamed
- * services.
+ * Moves replicated sessions to the keys that result from the current stable IDs (labels) of the
+ * farm's services. This affects sessions that were stored or saved before labels existed, and
+ * sessions of renamed services.
  */
 final class SessionKeyMigration {
   /** Moves one session to its new key. Returning false stops the migration. */

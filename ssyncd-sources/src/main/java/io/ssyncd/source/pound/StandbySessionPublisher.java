@@ -8,8 +8,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Publishes the session changes that clients cause in a standby's Pound. Every live event comes
  * from a client, because Pound sends no events for sessions that ssyncd writes. A dumped session
- * comes from a client if it differs both from Pound's last report and from what ssyncd wrote; Pound
- * then dropped its event during a write. Guarded by the lock of {@link PoundSource}.
+ * also comes from a client if it differs both from Pound's last report and from the version that
+ * ssyncd wrote. In that case, Pound dropped the session's event during a write. Guarded by the lock
+ * of {@link PoundSource}.
  */
 final class StandbySessionPublisher {
   private final PoundLink link;

@@ -14,10 +14,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Relates the kernel's jiffies counter to this host's clocks. Jiffies follow CLOCK_MONOTONIC, so
- * the offset is calibrated once and then only verified and refined. A reading never completes
- * before its jiffy starts, so the earliest of many readings gives the start to within 0.2 ms.
- * Neither a kernel constant nor the boot time is accurate enough: errors of 252, 144 and -4 ms were
- * observed.
+ * the offset between the two is calibrated once and then only verified and refined. Each reading of
+ * the counter gives an upper bound for the time at which that jiffy started, and the lowest bound
+ * from many readings is accurate to 0.2 ms. Deriving the offset from a kernel constant or the boot
+ * time is not accurate enough: errors of 252, 144 and -4 ms were observed.
  *
  * <p>Thread-safe. A call takes up to 0.2 ms. Calibration takes 20 to 350 ms, and happens on the
  * first call and a minute after a clock jump.
@@ -69,8 +69,8 @@ public final class JiffiesClock {
   private final AtomicLong calibrations = new AtomicLong();
 
   /**
-   * Creates a clock that reads the running kernel's jiffies from timer_list, or from the scratch
-   * table as a fallback.
+   * Creates a clock that reads the kernel's jiffies counter from {@code /proc/timer_list}. As a
+   * fallback, the clock uses the xt_recent table that {@code recent.scratch-table} names.
    */
   public static JiffiesClock of(RecentConfig config, TableFiles files, JiffiesWidth width) {
     List<JiffiesReader> readers = new ArrayList<>();
@@ -93,7 +93,7 @@ public final class JiffiesClock {
 
   /**
    * Creates an uncalibrated clock that recalibrates when its readings have lagged for {@code
-   * lateFor}.
+   * maxLagDuration}.
    */
   JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width, Duration maxLagDuration) {
     this.readers = List.copyOf(readers);
@@ -276,8 +276,8 @@ public final class JiffiesClock {
     }
 
     /**
-     * Returns the {@link System#nanoTime()} at which the base jiffy started, as estimated from one
-     * reading. The true start is no later.
+     * Returns the {@link System#nanoTime()} at which the first jiffy of this calibration started,
+     * as estimated from one reading. The true start is no later.
      */
     private long impliedBaseNanos(JiffiesReader.Reading reading) {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;

@@ -50,9 +50,10 @@ public final class JiffiesMoment {
   }
 
   /**
-   * Returns the counter value that was actually read, up to 0.1 s earlier. It lags behind {@link
-   * #jiffies} if the timekeeping CPU is idle or descheduled, as in virtual machines. No later
-   * kernel timestamp is below this value.
+   * Returns the last value that was read from the kernel's jiffies counter, up to 0.1 s before this
+   * instant. Timestamps that the kernel assigns from now on are never below this value. The value
+   * lags behind the extrapolated {@link #jiffies} if the timekeeping CPU is idle or descheduled, as
+   * in virtual machines.
    */
   public long observed() {
     return observed;

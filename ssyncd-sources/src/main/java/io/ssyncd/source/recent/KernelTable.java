@@ -36,8 +36,8 @@ public final class KernelTable {
   private TableFiles.@Nullable Sight handle;
 
   /**
-   * The fence of the leader term in which this member last wrote the table, or null if it never
-   * wrote the table as leader.
+   * The leadership check (fence) of the term in which this member last wrote the table as leader.
+   * Null if this member never wrote the table as leader.
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
@@ -84,9 +84,10 @@ public final class KernelTable {
   }
 
   /**
-   * Clears the cache because the kernel table was destroyed.
+   * Clears the row cache because the kernel table was destroyed.
    *
-   * @return the addresses of the rows that had already disappeared before the table did
+   * @return the addresses of the rows that scans had already found missing before the table was
+   *     destroyed
    */
   List<RecentAddress> forgetRows() {
     List<RecentAddress> before = new ArrayList<>();
@@ -109,16 +110,18 @@ public final class KernelTable {
   }
 
   /**
-   * Records that this member wrote the table as leader. While the fence holds, the kernel table is
-   * authoritative, and rows deleted from it are deleted from the replicated state.
+   * Records that this member wrote the table as leader. For as long as the given leadership check
+   * (fence) passes, the kernel table is authoritative: rows deleted from it are also deleted from
+   * the replicated state.
    */
   public void truthFor(WriteOrder.Fence now) {
     leaderFence = now;
   }
 
   /**
-   * Returns whether the kernel table is authoritative, so that a missing cached row counts as a
-   * deletion to replicate.
+   * Returns whether the kernel table is authoritative, which means that rows deleted from it are
+   * also deleted from the replicated state. That is the case once this member has written the table
+   * as the current leader.
    */
   public boolean isTruth() {
     WriteOrder.Fence now = leaderFence;
@@ -126,14 +129,17 @@ public final class KernelTable {
   }
 
   /**
-   * Drops all cached rows except those that a write found in the kernel. The dropped rows are not
-   * treated as deletions.
+   * Drops all cached rows except those whose addresses are in {@code found}. Dropping a row from
+   * the cache does not replicate a deletion.
    */
   public void retain(Set<RecentAddress> found) {
     rows.keySet().retainAll(found);
   }
 
-  /** Caches a row that a write found to be already up to date. */
+  /**
+   * Caches a kernel row that needs no write because it already matches its replicated entry. Does
+   * nothing if the address is already cached.
+   */
   public void inPlace(RecentRow row) {
     rows.putIfAbsent(row.address(), new CachedRecentRow(row, null, 0));
   }
@@ -177,7 +183,10 @@ public final class KernelTable {
     return entries;
   }
 
-  /** Associates an already written row with a newer replicated version of its entry. */
+  /**
+   * Associates a row that ssyncd wrote earlier with {@code entry}, which is a newer replicated
+   * entry for the same address.
+   */
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
     if (known != null) {
@@ -186,8 +195,8 @@ public final class KernelTable {
   }
 
   /**
-   * Records that a row's timestamp no longer comes from a write, because a packet refreshed the row
-   * or the row is gone.
+   * Marks a cached row as no longer carrying the time at which ssyncd wrote it, which cancels the
+   * row's removal on expiry. Called when a packet has refreshed the row, or the row is gone.
    */
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);

@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
  * Access to this host's xt_recent tables, shared by the code that reads them and the code that
  * writes them. Thread-safe.
  *
- * <p>A table is ignored if its name is not a valid scope name, if it exceeds {@link
- * TableFiles#MAX_TABLES}, or if no configured glob matches it.
+ * <p>A table is ignored if its name is not valid in the replicated state, if it comes after the
+ * first {@link TableFiles#MAX_TABLES} tables, or if no configured glob matches it.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -25,7 +25,10 @@ import org.slf4j.LoggerFactory;
  * through {@code /proc/PID/net/xt_recent} for another namespace.
  */
 public final class ProcTables implements TableFiles {
-  /** The kernel returns 4 KB per read, and more only if a single row is longer. */
+  /**
+   * The read buffer size. The kernel returns 4 KB per read of an xt_recent table, and more only if
+   * a single row is longer.
+   */
   private static final int READ_BYTES = 8 * 1024;
 
   private static final Logger log = LoggerFactory.getLogger(ProcTables.class);

@@ -56,8 +56,9 @@ final class RecentChangeDetector {
   /**
    * Publishes the rows that are newer in the kernel than in the replicated state.
    *
-   * @param first whether this is the poller's first scan of the table; rows removed from the kernel
-   *     since the leader's write are then deleted, and other missing entries are kept
+   * @param first whether this is the poller's first scan of the table. If so, rows that were
+   *     deleted from the kernel since this leader wrote the table are published as deletions. Other
+   *     replicated entries that the kernel lacks stay replicated.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed

@@ -102,7 +102,10 @@ public record RecentConfig(
         procDir, tables, interval, policies, scratchTable, timerList, dir, conntrack);
   }
 
-  /** Returns a copy with the given conntrack settings. */
+  /**
+   * Returns a copy with the given conntrack settings, which control whether new flows trigger early
+   * table scans.
+   */
   public RecentConfig withConntrack(Conntrack events) {
     return new RecentConfig(
         procDir, tables, interval, policies, scratchTable, timerList, moduleDir, events);

@@ -49,7 +49,8 @@ final class RecentEntryExpiry {
 
   private void expire(KernelTable table, Duration persistence) {
     if (!table.lock().tryLock()) {
-      return; // The table is being written, so retry at the next tick.
+      // Another thread is writing the table, so its expired entries are left for the next run.
+      return;
     }
     try {
       long until = tables.overUntil(persistence.plus(GRACE));

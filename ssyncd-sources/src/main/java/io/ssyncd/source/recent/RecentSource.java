@@ -21,11 +21,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Changes are detected by comparing raw jiffies. Each timestamp is converted to wall-clock time
  * only once, because a second conversion could differ by a tick. A row that is missing in two
- * consecutive scans is replicated as a deletion, even if it was the table's last row. If a table
- * disappears or is re-created, its rules were removed or reloaded, so nothing is deleted. The
- * member is instead asked to restore the table, at most once per {@link WriteBack#PAUSE}. If a
- * policy sets a lifetime, expired entries leave the replicated state once the kernel no longer
- * holds them; see {@link RecentEntryExpiry}.
+ * consecutive scans is replicated as a deletion, even if it was the table's last row.
+ *
+ * <p>If a table disappears or is re-created, its iptables rules were removed or reloaded, so
+ * nothing is deleted. This class instead requests that the replicated entries be written back to
+ * the table, at most once per {@link WriteBack#PAUSE}.
+ *
+ * <p>If a policy sets a lifetime, expired entries leave the replicated state once the kernel no
+ * longer holds them; see {@link RecentEntryExpiry}.
  */
 public final class RecentSource implements SessionSource {
   private final KernelTables tables;
@@ -61,8 +64,9 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * Starts polling in standby mode. That mode uses separate counters and warnings, because the
-   * source's own describe the leader's ingest.
+   * Starts polling on a standby, to report the entries that packets create or refresh there. This
+   * mode has separate counters and warnings, because those of {@link #status} describe the leader's
+   * ingest.
    */
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
@@ -170,7 +174,8 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public SourceStatus status() {
-    // A stopped source does not scan, so its earlier warnings may be out of date and are omitted.
+    // Omit the warnings while this member is not ingesting as leader, because they may be out of
+    // date.
     boolean stopped = poller == null || standby;
     return new SourceStatus(
         stopped ? canListTables() : health.connected(),

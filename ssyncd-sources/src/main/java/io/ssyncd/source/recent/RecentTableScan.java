@@ -61,7 +61,10 @@ final class RecentTableScan implements RowHandler {
     malformed++;
   }
 
-  /** Returns the new and changed rows, or all rows if unchanged ones were requested too. */
+  /**
+   * Returns the rows that are new or differ from the cache. If the scan was created with {@code
+   * includeUnchanged}, returns all rows.
+   */
   List<RecentRow> changedRows() {
     return changedRows;
   }

@@ -43,7 +43,10 @@ final class RecentTableTracker {
     return present;
   }
 
-  /** Forces the next refresh to list the directory again. Called when a table was not found. */
+  /**
+   * Forces the next {@link #refresh} to list the xt_recent directory again. Called when a table's
+   * file was not found.
+   */
   void invalidate() {
     stale = true;
   }

@@ -11,7 +11,9 @@ final class RowCursor {
   private byte[] bytes = new byte[0];
   private int end;
 
-  /** The current byte index. After a parse failure, it is near the error. */
+  /**
+   * The index of the next byte to parse. After a parse failure, the index points near the error.
+   */
   int position;
 
   /** The number that {@link #parseNumber} read, unsigned. */

@@ -101,8 +101,8 @@ public final class RowView {
   }
 
   /**
-   * Sorts timestamps that the legacy restore kernel module left out of order. A normal ring buffer
-   * is already sorted.
+   * Sorts the row's timestamps, which the legacy patched xt_recent module can leave out of order.
+   * With other modules, the timestamps are already sorted.
    */
   private void sort() {
     for (int i = 1; i < count; i++) {

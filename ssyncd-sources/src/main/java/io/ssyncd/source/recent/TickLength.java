@@ -23,8 +23,9 @@ final class TickLength {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * Uptime gives no reliable estimate this close to the time when the counter passes 2^32, because
-   * the counter's start was seen to be off by 0.25 s.
+   * Within this many seconds of the jiffies counter passing 2^32, the tick length is not estimated
+   * from the uptime. The estimate would be unreliable, because the counter's start time was seen to
+   * be off by 0.25 s.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

@@ -22,9 +22,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
   static final int MAX_BYTES = 8 * 1024 * 1024;
 
   /**
-   * The first read is kept small. The kernel formats a CPU's entire section at once, so the jiffies
-   * value is already captured when this read returns. A larger read would format further sections,
-   * which takes 15 ms in an emulated machine.
+   * The size of the first read of {@code /proc/timer_list}. The kernel formats a CPU's entire
+   * section at once, so a small read is enough to make it sample the jiffies counter. A larger read
+   * would format further sections, which takes 15 ms in an emulated machine.
    */
   static final int FIRST_BYTES = 256;
 

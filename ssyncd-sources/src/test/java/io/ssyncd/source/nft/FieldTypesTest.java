@@ -12,7 +12,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Types have nft's numbers and names, and their bytes are those of the kernel and of records. */
+/**
+ * Tests that field types use nft's type codes and names, and the byte layouts of the kernel and of
+ * replicated records.
+ */
 class FieldTypesTest {
   @ParameterizedTest
   @CsvSource({

@@ -11,11 +11,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/** A daemon that cannot call the kernel takes the nft program; one without the right says so. */
+/**
+ * Tests that the daemon falls back to the nft program if native calls are unavailable, and reports
+ * a missing CAP_NET_ADMIN.
+ */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Tag("long")
 class HostMapsTest {
-  /** What such a daemon sees. */
+  /** Runs in a child JVM and prints how that process can access nftables. */
   static final class Look {
     private Look() {}
 

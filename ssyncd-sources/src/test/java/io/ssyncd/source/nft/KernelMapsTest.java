@@ -24,14 +24,17 @@ import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What every kind of map becomes when it is read and written, and what the kernel refuses. */
+/**
+ * Tests reading and writing each type of nftables map on a real kernel, and the writes that the
+ * kernel rejects.
+ */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Tag("long")
 class KernelMapsTest {
   private static final String CLIENTS = "inet shop clients";
   private static final long MINUTE = 60_000;
 
-  /** The kernel counts in these. */
+  /** The longest kernel timer tick, in milliseconds. */
   private static final long TICK = 10;
 
   private static NetworkNamespace namespace;
@@ -192,7 +195,7 @@ class KernelMapsTest {
     }
   }
 
-  /** Rules that were loaded anew are another map's, whatever is in it. */
+  /** A ruleset reload creates a different map, even if its name and contents are the same. */
   @ParameterizedTest
   @EnumSource
   void recreatedMapHasANewIdentity(NftAccessMethod way) throws Exception {
@@ -217,7 +220,10 @@ class KernelMapsTest {
     }
   }
 
-  /** Whatever is there, an element that is deleted and added has what was written. */
+  /**
+   * Deleting and re-adding an element must store exactly the new value and expiry, whatever the old
+   * ones were.
+   */
   @ParameterizedTest
   @EnumSource
   void writesTheRemainingLifetime(NftAccessMethod way) throws Exception {
@@ -229,7 +235,7 @@ class KernelMapsTest {
       assertThat(maps.write(map, List.of(), List.of(first, second))).isEmpty();
       assertHas(maps, map, first, second);
 
-      // The map is full, and yet each can be changed: its data, its end, its own timeout.
+      // Although the map is full, an element's value, expiry and timeout can still be changed.
       for (Element other :
           List.of(
               element(1, 0x201, 0, now + MINUTE),
@@ -241,12 +247,13 @@ class KernelMapsTest {
         assertHas(maps, map, other, second);
       }
 
-      // A clock that was set back asks for more than the timeout.
+      // After the clock is set back, the requested lifetime can exceed the map's timeout and must
+      // be capped.
       Element late = element(1, 0x200, 0, now + 60 * MINUTE);
       assertThat(maps.write(map, List.of(late.key()), List.of(late))).isEmpty();
       assertHas(maps, map, element(1, 0x200, 0, now + 10 * MINUTE), second);
 
-      // Who has expired is taken out, and not brought back.
+      // An expired element is deleted and not added again.
       Element over = element(1, 0x200, 0, now - 1);
       assertThat(maps.write(map, List.of(over.key()), List.of(over))).isEmpty();
       assertHas(maps, map, second);
@@ -275,7 +282,7 @@ class KernelMapsTest {
           .containsExactly(new Refusal(other.key(), Why.THERE));
       assertThat(maps.write(map, List.of(one.key(), three.key()), List.of(four)))
           .containsExactly(new Refusal(three.key(), Why.GONE));
-      // Both messages have one.
+      // Both the delete request and the add request contain an element that the kernel rejects.
       assertThat(maps.write(map, List.of(three.key()), List.of(four, two)))
           .containsExactly(new Refusal(three.key(), Why.GONE), new Refusal(two.key(), Why.THERE));
       assertThat(maps.write(map, List.of(), List.of(three, four)))
@@ -294,7 +301,7 @@ class KernelMapsTest {
     }
   }
 
-  /** What nft itself says of elements beside key and data is left alone. */
+  /** Counters and comments on an element must not disturb the parsing of its key and value. */
   @ParameterizedTest
   @EnumSource
   void readsElementsWithCountersCommentsOrNoExpiry(NftAccessMethod way) throws Exception {
@@ -316,7 +323,10 @@ class KernelMapsTest {
     }
   }
 
-  /** A copy without its limit would have the rule drop all packets of the client. */
+  /**
+   * An element replicated without its rate limit would make the rule drop all packets from that
+   * client.
+   */
   @ParameterizedTest
   @EnumSource
   void omitsElementsWithARateLimit(NftAccessMethod way) throws Exception {
@@ -346,7 +356,7 @@ class KernelMapsTest {
     }
   }
 
-  /** The kernel holds it for some seconds more. */
+  /** The kernel keeps an expired element for a few seconds, until its garbage collector runs. */
   @ParameterizedTest
   @EnumSource
   void omitsExpiredElements(NftAccessMethod way) throws Exception {
@@ -371,13 +381,14 @@ class KernelMapsTest {
               .mapToObj(i -> element(i, i, 0, now + 30 * MINUTE + i))
               .toList();
       assertThat(maps.write(map, List.of(), all)).isEmpty();
-      // The kernel grows the hash table in the background, and lists it inexactly meanwhile.
+      // The kernel grows the hash table in the background, and listings are inexact until it has
+      // finished.
       await()
           .ignoreException(IllegalStateException.class)
           .untilAsserted(() -> assertHas(maps, map, all.toArray(Element[]::new)));
       List<Bytes> some = IntStream.range(19_900, 20_100).mapToObj(i -> key(i)).toList();
       assertThat(maps.get(map, some)).hasSize(100);
-      // The last one is refused: it is named, and all the others are not done.
+      // The last key does not exist. The write reports that key and deletes none of the others.
       List<Bytes> keys = IntStream.range(0, 20_001).mapToObj(i -> key(i)).toList();
       assertThat(maps.write(map, keys, List.of()))
           .containsExactly(new Refusal(key(20_000), Why.GONE));
@@ -386,7 +397,10 @@ class KernelMapsTest {
     }
   }
 
-  /** No call takes longer, so no end is farther off. */
+  /**
+   * Returns the tolerance for expiry times in milliseconds: the test's elapsed time plus two kernel
+   * ticks.
+   */
   private long passed() {
     return System.currentTimeMillis() - began + 2 * TICK;
   }
@@ -396,7 +410,7 @@ class KernelMapsTest {
   void listingCanBeRetriedAfterTheConsumerThrows(NftAccessMethod way) throws Exception {
     try (NftMaps maps = way.open(namespace)) {
       MapShape map = clients(maps, "flags timeout; timeout 1h;");
-      // More than one piece.
+      // Use enough elements that the listing needs several reads.
       List<Element> all =
           IntStream.range(0, 2_000).mapToObj(i -> element(i, i, 0, began + 30 * MINUTE)).toList();
       assertThat(maps.write(map, List.of(), all)).isEmpty();
@@ -431,7 +445,10 @@ class KernelMapsTest {
     return Bytes.of(ByteBuffer.allocate(4).putInt(0x0a000000 + client).array());
   }
 
-  /** These alone, with these ends. */
+  /**
+   * Asserts that the map contains exactly the expected elements, with approximately their expiry
+   * times.
+   */
   private void assertHas(NftMaps maps, MapShape map, Element... expected) throws Exception {
     java.util.Map<Bytes, Element> there =
         list(maps, map).stream().collect(Collectors.toMap(Element::key, each -> each));

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Globs choose among names that have blanks, dots and slashes. */
+/** Tests glob patterns on map names that contain spaces, dots and slashes. */
 class MapGlobsTest {
   @Test
   void starsAndQuestionMarksStandForAnyCharacters() {

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** A kernel's maps of clients and marks, for as many readers as like. Thread-safe. */
+/** An in-memory fake of the kernel's nftables maps from client address to mark. Thread-safe. */
 final class MemoryMaps implements NftMaps {
   static final String MAP = "inet shop clients";
   static final long TIMEOUT_MS = 120_000;
@@ -25,7 +25,7 @@ final class MemoryMaps implements NftMaps {
   private int made;
   private boolean broken;
 
-  /** Makes a map, in the place of the one that was there. */
+  /** Creates an empty map, replacing any existing map of that name. */
   synchronized void createMap(String name, int size) {
     FieldTypes address = new FieldTypes(List.of(FieldType.IPV4_ADDR));
     FieldTypes mark = new FieldTypes(List.of(FieldType.MARK));
@@ -44,7 +44,7 @@ final class MemoryMaps implements NftMaps {
     return shapes.get(name);
   }
 
-  /** A packet, or an operator, puts an element there. */
+  /** Adds or replaces an element, as a packet or an operator would. */
   synchronized void put(String name, Element element) {
     elements.get(name).put(element.key(), element);
   }
@@ -53,17 +53,17 @@ final class MemoryMaps implements NftMaps {
     elements.get(name).remove(key);
   }
 
-  /** As {@code nft flush map}. */
+  /** Removes all elements, as {@code nft flush map} does. */
   synchronized void flush(String name) {
     elements.get(name).clear();
   }
 
-  /** Listings miss an element from now on, or show it again. */
+  /** Sets whether listings omit the element. Lookups by key still find it. */
   synchronized void hide(Bytes key, boolean now) {
     boolean unused = now ? hidden.add(key) : hidden.remove(key);
   }
 
-  /** Nothing answers from now on, or all does again. */
+  /** Sets whether all reads fail with an {@code IOException}. */
   synchronized void setBroken(boolean now) {
     broken = now;
   }

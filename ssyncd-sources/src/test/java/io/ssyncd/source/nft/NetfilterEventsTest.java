@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/** Who listens hears of new flows, and of rules that others load. */
+/** Tests that a listener is notified of new connections and of rule changes by other processes. */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 @Timeout(30)
 class NetfilterEventsTest {
@@ -49,7 +49,8 @@ class NetfilterEventsTest {
     try (NetworkNamespace namespace = NetworkNamespace.create();
         NftMaps maps = namespace.call(HostMaps::open);
         NetfilterEvents unused = namespace.call(() -> new NetfilterEvents(listener))) {
-      // The first one that is heard shows that it listens. The kernel tells of changes alone.
+      // Change the rules until the first event arrives, which proves that the listener has
+      // subscribed.
       while (heard.isEmpty()) {
         namespace.run("nft", "add table inet shop; delete table inet shop");
       }

@@ -4,7 +4,7 @@ import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.util.List;
 
-/** The ways to a kernel's maps: each has to do the same. */
+/** The two ways to access the kernel's nftables maps. Both must behave identically. */
 enum NftAccessMethod {
   NETLINK {
     @Override
@@ -19,6 +19,6 @@ enum NftAccessMethod {
     }
   };
 
-  /** Those of a namespace. */
+  /** Opens the nftables maps of the given network namespace. */
   abstract NftMaps open(NetworkNamespace namespace) throws IOException, InterruptedException;
 }

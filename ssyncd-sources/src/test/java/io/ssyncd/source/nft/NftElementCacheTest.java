@@ -10,7 +10,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class NftElementCacheTest {
-  /** Grows and shrinks, and knows what a map would. */
+  /** Compares the cache with a {@code HashMap} while random operations grow and shrink both. */
   @Test
   void behavesLikeAHashMap() {
     long seed = System.nanoTime();

@@ -14,7 +14,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The bytes of an entry are those of every release: members of another one read them. */
+/**
+ * Tests that the encoding of an nftables element stays stable, because members of other releases
+ * must read it.
+ */
 class NftEntryTest {
   private static final long NOW = 1_700_000_000_000L;
   private static final FieldTypes ADDRESS = new FieldTypes(List.of(FieldType.IPV4_ADDR));
@@ -48,7 +51,7 @@ class NftEntryTest {
     assertThat(NftEntry.of(record)).contains(entry);
   }
 
-  /** A packet moves the end alone: what was used is all that changes. */
+  /** A packet only extends the element's expiry, so the record's value must stay the same. */
   @Test
   void refreshChangesOnlyTheLastUsedTime() {
     OpaqueRecord before = NftEntry.of(CLIENTS, element(1, 0, NOW + 5_000), NOW).toRecord();
@@ -57,7 +60,10 @@ class NftEntryTest {
     assertThat(after.usedMs() - before.usedMs()).isEqualTo(115_000);
   }
 
-  /** The kernel shows the timeout of the element, of the map, or a rule gave it more than both. */
+  /**
+   * The lifetime is the element's own timeout, or else the map's. If a rule granted a longer time,
+   * the remaining time is used.
+   */
   @Test
   void lifetimeComesFromTheElementTheMapOrTheRemainingTime() {
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 1), NOW).lifeMs()).isEqualTo(120_000);

@@ -41,7 +41,10 @@ class NftMapScanTest {
     kernel.put(MAP, new Element(client, mark, 0, System.currentTimeMillis() + ms));
   }
 
-  /** What is known of them is soon over, and a listing of a long map is far away. */
+  /**
+   * Elements close to their known expiry are looked up by key, because the next full listing of a
+   * large map may come too late.
+   */
   @Test
   void reviewLooksUpOnlyElementsCloseToExpiry() throws IOException {
     left(OLD, LIFE);

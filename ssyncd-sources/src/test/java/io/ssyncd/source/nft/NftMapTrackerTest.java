@@ -44,7 +44,10 @@ class NftMapTrackerTest {
     return Bytes.of((byte) 0, (byte) number, (byte) 0, (byte) 0);
   }
 
-  /** A look that finds one element, with so much left; what it told. */
+  /**
+   * Simulates a poll that finds one element with the given remaining lifetime. Returns the reported
+   * mutations.
+   */
   private List<Mutation> poll(Bytes data, long leftMs) {
     intake.clearOfferedMutations();
     map.beginScan();
@@ -102,7 +105,7 @@ class NftMapTrackerTest {
     assertThat(told).isBetween(4, 5);
 
     steadyMs += 3_000;
-    poll(ONE, LIFE - 500); // the last packet came 0.5 s ago
+    poll(ONE, LIFE - 500); // the last packet arrived 0.5 s ago
     steadyMs += 1_000;
     poll(ONE, LIFE - 1_500);
     assertThat(replicatedEntry().endMs()).isEqualTo(steadyMs + LIFE - 1_500);
@@ -164,7 +167,7 @@ class NftMapTrackerTest {
 
   @Test
   void staleLocalElementDoesNotRestoreADeletedRecord() {
-    // The table takes the time of deletions from the host's clock.
+    // Use the real time, because the replicated state timestamps deletions with the system clock.
     steadyMs = System.currentTimeMillis();
     replicate(ONE, LIFE - 10_000);
     intake.apply(new Mutation.Delete(key()));
@@ -268,14 +271,17 @@ class NftMapTrackerTest {
     assertThat(poll(TWO, LIFE - 30_000)).hasSize(1);
   }
 
-  /** A look whose listing is empty. If the element is known, it is reported as deleted. */
+  /**
+   * Simulates a poll with an empty listing. If the tracker knows the element, it reports a
+   * deletion.
+   */
   private void pollWithoutTheElement() {
     map.beginScan();
     boolean unused = map.removeUnseen(map.unseenKeys(1, Long.MAX_VALUE));
     map.endScan();
   }
 
-  /** Deletes the record as another leader would, and returns the time that the table recorded. */
+  /** Deletes the record as another leader would, and returns the recorded time of the deletion. */
   private long deleteRecord() {
     intake.apply(new Mutation.Delete(key()));
     return intake.table().droppedAtMs(key()).orElseThrow();

@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/** The maps of a kernel are read and written as they are. */
+/** Tests writing, listing, looking up and deleting a map element on a real kernel. */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 class NftMapsTest {
   @Test

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What nft cannot name, though the kernel takes it, is not taken for something else. */
+/**
+ * Tests that a table name that the kernel accepts, but that would make a map's full name ambiguous,
+ * is rejected.
+ */
 class NftSetDeclarationTest {
   @Test
   void rejectsATableNameContainingASpace() {

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The source on a kernel's own maps. */
+/** Tests the nftables source against real kernel maps. */
 @Tag("long")
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 class NftSourceKernelTest {
@@ -70,7 +70,10 @@ class NftSourceKernelTest {
     namespace.close();
   }
 
-  /** Its threads are in the namespace of the one that starts them. */
+  /**
+   * Starts the source inside the network namespace, because its threads inherit the namespace of
+   * the starting thread.
+   */
   private void start() throws Exception {
     boolean unused =
         namespace.call(
@@ -80,7 +83,7 @@ class NftSourceKernelTest {
             });
   }
 
-  /** Loads the rules anew, as a service of the distribution does. */
+  /** Flushes and reloads the ruleset, as a distribution's nftables service does. */
   private void load() throws Exception {
     Path rules = dir.resolve("rules.nft");
     Files.writeString(
@@ -103,7 +106,10 @@ class NftSourceKernelTest {
     return Bytes.of(ByteBuffer.allocate(4).putInt(0x0A000000 + number).array());
   }
 
-  /** Writes elements of clients from..to. */
+  /**
+   * Adds a map element for each client number from {@code from} (inclusive) to {@code to}
+   * (exclusive).
+   */
   private void write(int from, int to, long lifeMs) throws IOException {
     MapShape map = maps.find(MAP).orElseThrow();
     for (int at = from; at < to; at += 2_000) {
@@ -160,7 +166,7 @@ class NftSourceKernelTest {
       assertThat(new NftMapScan(map, 0, () -> false).scanAll(shrinking)).isTrue();
     }
     assertThat(listed.containsAll(staying)).as("the listing was complete").isFalse();
-    // This look finds the deletions of elements that were listed before they were deleted.
+    // A second scan detects the elements that were deleted after the first scan had listed them.
     assertThat(new NftMapScan(map, 0, () -> false).scanAll(maps)).isTrue();
 
     Set<Bytes> deleted =
@@ -239,7 +245,7 @@ class NftSourceKernelTest {
     assertThat(intake.replacementCount()).isEqualTo(1);
   }
 
-  /** With an interval that no test would wait for. */
+  /** The poll interval is one hour, so only a connection event can reveal the new client. */
   @Test
   void newClientIsReportedWithoutAPoll() throws Exception {
     namespace.addAddress("10.0.0.1");

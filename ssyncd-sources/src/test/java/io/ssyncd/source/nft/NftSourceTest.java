@@ -77,7 +77,7 @@ class NftSourceTest {
     intake.clearOfferedMutations();
   }
 
-  /** Two more looks have begun and ended. */
+  /** Waits until two more polls have started and finished. */
   private void awaitTwoPolls() {
     double now = pollCount();
     await().until(() -> pollCount() > now + 2);
@@ -253,7 +253,10 @@ class NftSourceTest {
     assertThat(replicatedCount()).isEqualTo(3);
   }
 
-  /** It expired while nobody led, or came too late to be written. */
+  /**
+   * A record may have expired while there was no leader, or before it could be written to the
+   * kernel.
+   */
   @Test
   void expiredRecordIsDeletedUnlessItsElementExists() {
     long overMs = System.currentTimeMillis() - NftExpirySweep.GRACE_MS - 1_000;

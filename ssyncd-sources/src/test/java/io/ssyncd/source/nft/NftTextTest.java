@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Text of nft is understood, or refused where it is not what it should be. */
+/** Tests that output of the nft program is parsed, and that malformed output is rejected. */
 class NftTextTest {
   private static final FieldTypes ADDRESS = FieldTypes.of(7).orElseThrow();
   private static final MapShape MAP =

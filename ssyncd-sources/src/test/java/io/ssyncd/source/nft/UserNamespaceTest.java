@@ -18,10 +18,13 @@ import org.junit.jupiter.api.condition.EnabledIf;
 class UserNamespaceTest {
   private static final int NFNLGRP_NFTABLES = 7;
 
-  /** At 36 bytes or more each, these exceed the 64 KiB that are sent without resizing. */
+  /**
+   * At 36 bytes or more each, this many elements exceed the 64 KiB that can be sent without
+   * enlarging the socket buffer.
+   */
   private static final int ELEMENTS = 2_500;
 
-  /** Runs inside the user namespace. */
+  /** The main class of the child JVM that runs inside the user namespace. */
   static final class Container {
     private Container() {}
 

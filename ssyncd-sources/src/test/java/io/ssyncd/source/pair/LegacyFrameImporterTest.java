@@ -77,7 +77,7 @@ class LegacyFrameImporterTest {
     taking.applyDueDeletions();
   }
 
-  /** Sessions of service 0 have labels; nothing else is known here. */
+  /** Translates positional IDs to labels (stable IDs) for service 0 only. */
   private static final class Labels implements HostRecords {
     @Override
     public Optional<SessionKey> kept(SessionKey here) {
@@ -100,7 +100,10 @@ class LegacyFrameImporterTest {
     }
   }
 
-  /** Deletions of what is kept by labels were for nobody, and every use was told anew. */
+  /**
+   * Regression test: deletions missed sessions stored under labels (stable IDs), and refreshes of
+   * those sessions were not throttled.
+   */
   @Test
   void sessionsAreStoredByLabelOnceAllMembersSupportLabels() throws Exception {
     config = farm(2, 1);
@@ -278,7 +281,8 @@ class LegacyFrameImporterTest {
     assertThat(age(1)).isZero();
     assertThat(age(2)).isEqualTo(10_000);
     assertThat(taking.clockEstimates().anchored()).isFalse();
-    // The newest of the answer was 40 s old: 5 s later a client comes.
+    // A new client arrives 5 s later. Its timestamp shows that the newest entry of the initial dump
+    // was already 40 s old.
     later(Duration.ofSeconds(5));
     taking.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 45 * HZ), true);
     assertThat(age(3)).isZero();
@@ -351,7 +355,10 @@ class LegacyFrameImporterTest {
     assertThat(cluster.offeredMutations()).isEmpty();
   }
 
-  /** One such frame made all entries of the import centuries old. */
+  /**
+   * Regression test: one frame with an impossible timestamp made all imported entries appear
+   * centuries old.
+   */
   @Test
   void impossibleTimestampIsRejectedWithoutAffectingOtherAges() throws Exception {
     long counter = (1L << 32) + 1_000_000;
@@ -386,7 +393,10 @@ class LegacyFrameImporterTest {
     assertThat(recent().refused()).containsExactly(Map.entry("stamp-ahead", 1L));
   }
 
-  /** A deletion that waited took away what a client of the new balancer had used meanwhile. */
+  /**
+   * Regression test: a delayed deletion removed a record that a client of the new balancer had used
+   * in the meantime.
+   */
   @Test
   void delayedDeletionSparesRecordsUsedInTheClusterMeanwhile() throws Exception {
     long counter = (1L << 32) + 1_000_000;

@@ -19,7 +19,10 @@ class LegacyMasterOutageTimerTest {
     return absence.isOutageLongerThan(PATIENCE, now);
   }
 
-  /** An import waited for ever for one that closes what it accepts. */
+  /**
+   * Regression test: an import waited forever for a legacy master that closed every connection
+   * right after accepting it.
+   */
   @Test
   void masterThatClosesConnectionsImmediatelyCountsAsAbsent() {
     for (int i = 0; i < 30; i++) {

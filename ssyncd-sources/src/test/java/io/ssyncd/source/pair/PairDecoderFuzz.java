@@ -12,8 +12,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever an old master, or somebody in its place, sends: frames and at most one fault, and the
- * same however it is cut. Longer than every day: {@code mvn test -Dssyncd.groups=jazzer
+ * Fuzzes the decoder of the legacy C++ ssyncd protocol. Any input must yield frames and at most one
+ * error, regardless of fragmentation. For a longer run, use {@code mvn test -Dssyncd.groups=jazzer
  * -Djazzer.max_duration=1h}.
  */
 class PairDecoderFuzz {

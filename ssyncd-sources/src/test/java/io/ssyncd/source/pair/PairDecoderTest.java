@@ -85,7 +85,7 @@ class PairDecoderTest {
   void frameWithInvalidFieldsIsRejectedAndDecodingContinues() {
     byte[] good = LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
     byte[] cut = LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
-    cut[21] = (byte) 200; // the key's length
+    cut[21] = (byte) 200; // byte 21 is the key's length
     byte[] family = LegacyMasterSimulator.recentFrame(1, "T", "1.2.3.4", 1, 1, 1);
     family[6] = 2;
     byte[] stream =

@@ -5,14 +5,17 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Decodes streams in pieces. */
+/** Decodes byte streams of the legacy C++ ssyncd protocol in fragments, for tests. */
 final class PairFrames {
   private PairFrames() {}
 
-  /** What came out of a stream: its frames, the fault or "", and how far it went. */
+  /**
+   * The result of decoding a stream: the frames, the error message (empty if none), the offset
+   * reached and the number of bytes left over.
+   */
   record Decoded(List<PairFrame> frames, String fault, long offset, int incomplete) {}
 
-  /** Cut at these places, in order. */
+  /** Decodes the stream in fragments that are split at the given ascending offsets. */
   static Decoded decode(byte[] stream, int... cuts) {
     PairDecoder decoder = new PairDecoder();
     List<PairFrame> frames = new ArrayList<>();
@@ -30,7 +33,6 @@ final class PairFrames {
     return new Decoded(frames, fault, decoder.offset(), fault.isEmpty() ? decoder.incomplete() : 0);
   }
 
-  /** Byte by byte. */
   static Decoded decodeByteByByte(byte[] stream) {
     int[] cuts = new int[stream.length];
     for (int i = 0; i < cuts.length; i++) {

@@ -27,7 +27,10 @@ class PollScheduleTest {
     assertThat(schedule.due("T", 0)).isEqualTo(200 * MS);
   }
 
-  /** Eighty wake-ups a second for a hundred tables cost as much as a sixth of the reading. */
+  /**
+   * With 100 tables, 80 separate wake-ups per second cost a sixth as much CPU time as the reads
+   * themselves.
+   */
   @Test
   void tablesDueAtSimilarTimesAreReadTogether() {
     quiet("A", 100_000);
@@ -70,7 +73,10 @@ class PollScheduleTest {
     assertThat(schedule.due("T", 0)).isEqualTo(50 * MS);
   }
 
-  /** A table of 100,000 rows was read four times in a row before it counted as dear. */
+  /**
+   * Regression test: a table of 100,000 rows was read four times in a row before it counted as
+   * expensive.
+   */
   @Test
   void tableWithAVeryExpensiveFirstPollIsNotReadAgainImmediately() {
     schedule.read("T", 0, 3_000 * MS, false);
@@ -120,8 +126,8 @@ class PollScheduleTest {
   }
 
   /**
-   * Of a hundred tables each was due half a second after its last look, which polling had had in
-   * between: hints came to nothing.
+   * Regression test: with 100 tables, a hint about a new connection took effect only after the next
+   * regular poll, and so was useless.
    */
   @Test
   void hintTriggersAnImmediatePollEvenWithManyTables() {
@@ -156,7 +162,7 @@ class PollScheduleTest {
     assertThat(schedule.isCheap("new")).isFalse();
   }
 
-  /** Time goes on in this test by what the looks and the pauses take. */
+  /** Simulated time advances by the duration of the polls and of the pauses between them. */
   @Test
   void continuousHintsStayWithinTheirCpuShare() {
     long cost = 50_000;

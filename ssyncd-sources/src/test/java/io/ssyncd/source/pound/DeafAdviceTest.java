@@ -7,7 +7,10 @@ import io.ssyncd.node.warning.WarningCatalogue;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-/** {@code pound-deaf} must not advise a signal that leaves the host without a Pound. */
+/**
+ * Tests that the {@code pound-deaf} warning never advises killing a Pound process that no monitor
+ * process would restart.
+ */
 class DeafAdviceTest {
   private static final Path SOCKET = Path.of("/tmp/shop.sock");
 
@@ -34,7 +37,10 @@ class DeafAdviceTest {
     }
   }
 
-  /** {@code kill -9 0} would kill the operator's own process group. */
+  /**
+   * A process in another PID namespace appears as PID 0, and {@code kill -9 0} would kill the
+   * operator's own process group.
+   */
   @Test
   void namesNoPidOfAnotherPidNamespace() {
     Warning warning = PoundLinkHealth.noEventsWarning(SOCKET, new PeerProcess(0, 1));

@@ -21,7 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The stand-in reads a pound.cfg by a reader of its own: both give every session the same place.
+ * Tests that the pound.cfg parser and the Pound simulator's independent parser assign the same
+ * listener, service and backend IDs.
  */
 class FarmConfigAgainstSimulatorTest {
   private static final List<String> ADDRESSES =
@@ -70,7 +71,10 @@ class FarmConfigAgainstSimulatorTest {
     }
   }
 
-  /** A session that Pound announces on that backend may be written, unless it is disabled. */
+  /**
+   * Asserts that a session on the backend is accepted, unless the backend is disabled or its
+   * service has no sticky sessions.
+   */
   private static void agree(FarmConfig config, int l, int s, int b, Farm.Backend backend) {
     HttpKey key = new HttpKey("f1", l, s, Bytes.utf8("k"));
     HttpSession session = new HttpSession(key, b, Bytes.utf8(backend.content()), 1000);

@@ -12,11 +12,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What Pound would not start with, or would take for something else, is named with its line. */
+/**
+ * Tests that a pound.cfg that Pound would reject or misread is reported with its file name and line
+ * number.
+ */
 class FarmConfigFaultsTest {
   @TempDir Path dir;
 
-  /** Semicolons stand for line ends. */
+  /** In the test data, semicolons stand for line breaks. */
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
@@ -155,7 +158,7 @@ class FarmConfigFaultsTest {
         .hasMessage(bad + ":2: the line contains a NUL byte");
   }
 
-  /** An editor shows the same as of a clean file; Pound reads something else. */
+  /** These files look normal in an editor, but Pound misreads them. */
   @Test
   void rejectsUtf16ByteOrderMarksAndCarriageReturnLineEndings() throws Exception {
     String text = "Name f1\nDaemon 0\n";

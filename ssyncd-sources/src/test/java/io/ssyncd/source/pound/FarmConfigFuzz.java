@@ -19,12 +19,12 @@ import org.junit.jupiter.api.io.TempDirFactory;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever a pound.cfg says: a configuration, or a fault that names a file; and the same when a
- * part of it is in an included file. Longer than every day: {@code mvn test -Dssyncd.groups=jazzer
- * -Djazzer.max_duration=1h}.
+ * Fuzzes the pound.cfg parser. Any input must yield a configuration or an error that names a file,
+ * and moving part of the input to an included file must not change the result. For a longer run,
+ * use {@code mvn test -Dssyncd.groups=jazzer -Djazzer.max_duration=1h}.
  */
 class FarmConfigFuzz {
-  /** Byte-order marks, a character a byte. */
+  /** The UTF-16 and UTF-8 byte-order marks, with one character per byte. */
   private static final List<String> MARKS =
       List.of("\u00ff\u00fe", "\u00fe\u00ff", "\u00ef\u00bb\u00bf");
 
@@ -32,8 +32,8 @@ class FarmConfigFuzz {
   Path dir;
 
   /**
-   * In memory, where there is such a place: on a disk most of the fuzzer's time goes into writing
-   * the files, for ext4 writes out at once what replaces a file by cutting it to nothing first.
+   * Creates the temporary directory in /dev/shm if possible. On disk, writing files would dominate
+   * the fuzzer's time, because ext4 flushes a file that is truncated and rewritten.
    */
   static final class InMemory implements TempDirFactory {
     private static final Path MEMORY = Path.of("/dev/shm");
@@ -67,18 +67,20 @@ class FarmConfigFuzz {
     String text = new String(content, StandardCharsets.ISO_8859_1);
     boolean includes = text.toLowerCase(Locale.ROOT).contains("include");
     if (includes) {
-      text = text.replace('/', '_').replace("..", "__"); // nothing outside of dir is read
+      // prevents includes from outside the temporary directory
+      text = text.replace('/', '_').replace("..", "__");
     }
     Optional<FarmConfig> whole = read(text);
 
-    // A file without any \n has lines that end with \r, so both halves would have to be so.
+    // The parser treats \r specially in a file without any \n, so do not split input that contains
+    // a bare \r.
     boolean oneKindOfLines = text.replace("\r\n", "\n").indexOf('\r') < 0;
     if (!includes && oneKindOfLines && text.indexOf('\n') >= 0) {
       int half = text.indexOf('\n', text.length() / 2);
       half = half < 0 ? text.indexOf('\n') : half;
       String rest = text.substring(half + 1);
       if (MARKS.stream().anyMatch(rest::startsWith)) {
-        return; // within a file these bytes are text
+        return; // a byte-order mark is rejected only at the start of a file
       }
       write("half.inc", rest);
       Optional<FarmConfig> parted = read(text.substring(0, half + 1) + "Include \"half.inc\"\n");

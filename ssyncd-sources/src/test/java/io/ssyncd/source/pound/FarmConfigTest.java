@@ -33,7 +33,7 @@ class FarmConfigTest {
 
   @Test
   void parsesListenersServicesAndBackendsInPoundsIdOrder() throws Exception {
-    // As poundctl lists them, of a Pound 2.8a.15 that runs with this file.
+    // The expected order is the one that poundctl lists for Pound 2.8a.15 running with this file.
     assertThat(described(shop()))
         .isEqualTo(
             """
@@ -61,7 +61,9 @@ class FarmConfigTest {
     assertThat(shop().unknownDirectives()).isEmpty();
   }
 
-  /** Every address is what that Pound announced when such a session was written into it. */
+  /**
+   * The accepted addresses are those that Pound 2.8a.15 reported for sessions on these backends.
+   */
   @ParameterizedTest
   @CsvSource({
     "0, 0, 0, 127.0.0.1, 0, ",
@@ -188,7 +190,10 @@ class FarmConfigTest {
         .hasMessageContainingAll(nameless + ": ", "no Name", "named f1");
   }
 
-  /** Pound counts all that follows to the name: so its socket is called, and the stand-in's. */
+  /**
+   * Pound takes the rest of the line as the farm name and uses it in its socket name. The simulator
+   * does the same.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"f1 ", "f1 \t ", "\"f1\"", "\"f1\"  "})
   void farmNameMatchesDespiteTrailingBlanksOrQuotes(String name) throws Exception {
@@ -262,7 +267,10 @@ class FarmConfigTest {
     assertThat(digest).matches("[0-9a-f]{64}");
   }
 
-  /** A line of shop.cfg and what another balancer has instead; semicolons stand for line ends. */
+  /**
+   * Each case gives a line of shop.cfg, its replacement, and whether the digest stays equal.
+   * Semicolons stand for line breaks.
+   */
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
@@ -361,7 +369,10 @@ class FarmConfigTest {
     return Files.writeString(dir.resolve(name), text);
   }
 
-  /** A line each for farm, listeners, services and backends, with their positions. */
+  /**
+   * Formats the configuration with one line for the farm and for each listener, service and
+   * backend, including their positions.
+   */
   private static String described(FarmConfig config) {
     StringBuilder out = new StringBuilder(config.name());
     out.append(config.globalSessions() ? ", sessions outside of listeners\n" : "\n");

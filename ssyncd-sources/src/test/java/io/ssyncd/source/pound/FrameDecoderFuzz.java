@@ -11,8 +11,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever a socket sends: frames and at most one fault, and the same however it is cut. Longer
- * than every day: {@code mvn test -Dssyncd.groups=jazzer -Djazzer.max_duration=1h}.
+ * Fuzzes the decoder of Pound's session socket. Any input must yield frames and at most one error,
+ * regardless of fragmentation. For a longer run, use {@code mvn test -Dssyncd.groups=jazzer
+ * -Djazzer.max_duration=1h}.
  */
 class FrameDecoderFuzz {
   static Stream<byte[]> captures() {

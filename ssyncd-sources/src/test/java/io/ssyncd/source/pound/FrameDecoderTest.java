@@ -27,8 +27,8 @@ class FrameDecoderTest {
     List<String> numbers =
         ProtocolCaptures.NAMES.stream().map(name -> name.substring(0, 2)).toList();
     List<String> known = new ArrayList<>(Frames.CAPTURED.keySet());
-    known.add("34"); // kills Pound: an empty key
-    known.add("50"); // no frame of this protocol: the hello of the original's pair
+    known.add("34"); // capture 34 has an empty key, which crashes Pound
+    known.add("50"); // capture 50 is the legacy C++ ssyncd's handshake, not a Pound frame
 
     assertThat(known).containsExactlyInAnyOrderElementsOf(numbers);
   }
@@ -127,7 +127,7 @@ class FrameDecoderTest {
     assertThat(decoded.incomplete()).isEqualTo(60 - 49);
   }
 
-  /** Byte {@code index} of capture 10, replaced. */
+  /** Each case corrupts a captured valid frame by replacing the byte at {@code index}. */
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',

@@ -9,14 +9,17 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
-/** What the captures say, written out by hand, and ways to feed a decoder. */
+/**
+ * The frames expected from each captured Pound stream, and methods that feed a decoder in
+ * fragments.
+ */
 final class Frames {
   static final String FARM = "f1";
   private static final Bytes LOOPBACK = Bytes.utf8("127.0.0.1");
   private static final Bytes HIGH_BYTES =
       Bytes.of(new byte[] {(byte) 0xc3, (byte) 0xa9, -1, -128, 'z'});
 
-  /** Every capture that a decoder takes, by its number. */
+  /** The expected frames of every valid captured stream, by capture number. */
   static final Map<String, List<Frame>> CAPTURED =
       Map.ofEntries(
           Map.entry("01", List.of(new Frame.SyncRequest(FARM))),
@@ -75,10 +78,10 @@ final class Frames {
 
   private Frames() {}
 
-  /** What a decoder gave, and the fault it ended with, if any. */
+  /** The decoded frames, and the error that stopped the decoder, if any. */
   record Decoded(List<Frame> frames, String fault, long faultAt, long offset, int incomplete) {}
 
-  /** Feeds the bytes, cut at those places. */
+  /** Decodes the bytes in fragments that are split at the given ascending offsets. */
   static Decoded decode(byte[] bytes, int... cuts) {
     FrameDecoder decoder = new FrameDecoder(FARM);
     List<Frame> frames = new ArrayList<>();
@@ -97,13 +100,14 @@ final class Frames {
 
   private static void feed(FrameDecoder decoder, byte[] bytes, int from, int to, List<Frame> out)
       throws MalformedFrameException {
-    // A buffer of its own: nothing may be read past the cut, or later.
+    // Use a separate buffer and overwrite it afterwards, to catch a decoder that reads past the
+    // fragment or keeps a reference to it.
     ByteBuffer piece = ByteBuffer.wrap(Arrays.copyOfRange(bytes, from, to));
     decoder.feed(piece, out::add);
     Arrays.fill(piece.array(), (byte) 0xEE);
   }
 
-  /** Cuts after each byte. */
+  /** Returns the offsets that split the input into single bytes. */
   static int[] cutsAfterEveryByte(byte[] bytes) {
     int[] cuts = new int[Math.max(0, bytes.length - 1)];
     Arrays.setAll(cuts, i -> i + 1);

@@ -12,7 +12,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A Pound that started half a minute ago, and a file whose inode was changed just now. */
+/**
+ * Tests whether a pound.cfg counts as the one that Pound loaded. By default, Pound started 30
+ * seconds before the file's last inode change.
+ */
 class LoadedPoundConfigTrackerTest {
   private static final String FARM = "shop";
 
@@ -35,7 +38,10 @@ class LoadedPoundConfigTrackerTest {
     return read.configLoadedBy(pound);
   }
 
-  /** It may have been another file until then, such as one that was copied with its time. */
+  /**
+   * An old modification time proves nothing, because a copy can preserve the modification time of
+   * its source.
+   */
   @Test
   void fileWithACtimeAfterPoundsStartIsNotTheLoadedConfiguration() throws Exception {
     assertThat(read()).isNull();
@@ -46,7 +52,8 @@ class LoadedPoundConfigTrackerTest {
     Path old = Files.createDirectory(directory.resolve("v1"));
     Path moved = Files.move(cfg, old.resolve("shop.cfg"));
     Path link = directory.resolve("current");
-    do { // the kernel's times go by ticks
+    // Repeat until the ctime differs, because file timestamps advance only once per kernel tick.
+    do {
       Files.deleteIfExists(link);
       Files.createSymbolicLink(link, Path.of("v1"));
     } while (!changed(link).isAfter(changed(moved)));
@@ -59,7 +66,10 @@ class LoadedPoundConfigTrackerTest {
     return ((FileTime) time).toInstant();
   }
 
-  /** A change 50 ms after the start once made every client of that Pound reach another backend. */
+  /**
+   * Regression test: a configuration change 50 ms after Pound's start sent all of its clients to
+   * the wrong backend.
+   */
   @Test
   void fileChangedJustAfterTheForkIsNotTheLoadedConfiguration() throws Exception {
     Process monitor = new ProcessBuilder("sh", "-c", "( echo; read x; exit 0 ); exit 0").start();

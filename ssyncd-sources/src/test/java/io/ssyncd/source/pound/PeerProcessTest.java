@@ -26,7 +26,7 @@ class PeerProcessTest {
     Instant start = self.info().startInstant().orElseThrow();
     long configured =
         PeerProcess.findRunning(self.pid()).orElseThrow().configuredAtMs().orElseThrow();
-    // The JDK takes the boot time in whole seconds.
+    // Allow about one second, because the JDK truncates the boot time to whole seconds.
     assertThat(configured).isBetween(start.toEpochMilli() - 1100, start.toEpochMilli() + 1100);
   }
 
@@ -38,7 +38,8 @@ class PeerProcessTest {
 
   @Test
   void forkedWorkerFindsItsMonitorProcess() throws IOException, InterruptedException {
-    // A shell that forks itself: same name, same command line, another start.
+    // A forked subshell has its parent's name and command line but a later start time, like Pound's
+    // worker.
     Process monitor =
         new ProcessBuilder("sh", "-c", "read x; ( echo $$; read y; exit 0 ) ; exit 0")
             .redirectErrorStream(true)

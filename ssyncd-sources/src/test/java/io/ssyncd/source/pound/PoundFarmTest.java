@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What becomes of replicated sessions when a pound.cfg is changed. */
+/** Tests how replicated sessions are mapped to services and backends after pound.cfg changes. */
 class PoundFarmTest {
   private static final String B1 = "10.0.0.1 8001";
   private static final String B2 = "10.0.0.1 8002";
@@ -73,7 +73,10 @@ class PoundFarmTest {
         5_000);
   }
 
-  /** The session on the second backend of the first service, by the file before and after. */
+  /**
+   * Returns test cases with a description, the old and new configuration, and the new position or
+   * rejection reason of a session on the first service's second backend.
+   */
   static Stream<Arguments> changes() {
     String before = on80(WEB, API);
     return Stream.of(
@@ -186,7 +189,10 @@ class PoundFarmTest {
         .isEqualTo(expected);
   }
 
-  /** These numbers are in the logs of clusters: they are never to be others. */
+  /**
+   * Labels (stable service and backend IDs) are stored in the Raft logs of existing clusters, so
+   * their values must never change.
+   */
   @Test
   void labelsMatchTheReleasedValues() throws Exception {
     PoundFarm farm = farm(on80(WEB, PLAIN));
@@ -202,7 +208,8 @@ class PoundFarmTest {
                 + Long.toHexString(session.backend()));
       }
     }
-    // sha256sum of: name web, requests url "^/plain", 10.0.0.1:8001, 10.0.0.1:8002
+    // The labels derive from the SHA-256 of: name web, requests url "^/plain", 10.0.0.1:8001,
+    // 10.0.0.1:8002
     assertThat(labels)
         .containsExactly(
             "80000050 84ace61f dca47a95",

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PoundMonitorTest {
   @TempDir Path directory;
 
-  /** The test plays a Pound whose process keeps running while its socket is not read. */
+  /** The test simulates a Pound process that keeps running but stops reading its socket. */
   @Test
   void aPingFindsAnIdlePoundThatStoppedReading() throws IOException {
     PoundLinkConfig config =

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code poundctl -X} of 2.8a.15 printed, byte for byte, and what stands in for the tool. */
+/**
+ * Tests parsing the exact output of {@code poundctl -X} 2.8a.15, and running scripts that simulate
+ * poundctl.
+ */
 class PoundctlTest {
   private static final String LIST =
       """
@@ -68,7 +71,10 @@ class PoundctlTest {
         .containsExactly("0/0 abc 1", "0/0 q\"u&<x> 0", "0/1 \u00c3\u00a9\u00ff\u0001 0");
   }
 
-  /** The bytes are printed as the tool prints them: quotes with a backslash, all else as it is. */
+  /**
+   * Keys are printed as poundctl prints them: quotes are escaped with a backslash, and all other
+   * bytes are unchanged.
+   */
   @Test
   void randomKeysSurviveParsing() throws IOException {
     Random random = Seed.random();
@@ -170,7 +176,10 @@ class PoundctlTest {
         .hasMessageContaining("/none");
   }
 
-  /** It was called "exited with code 141": what we did to it, and not why. */
+  /**
+   * Regression test: the error said "exited with code 141", which was only the effect of closing
+   * the pipe after invalid output.
+   */
   @Test
   void invalidOutputIsReportedInsteadOfTheExitCode() throws Exception {
     Poundctl endless = tool("yes '<session '", Duration.ofSeconds(20));
@@ -180,13 +189,17 @@ class PoundctlTest {
         .hasMessageNotContaining("exited with code");
   }
 
-  /** It left its parent, and held the output open: it and a thread stayed for good. */
+  /**
+   * Regression test: a detached child process kept the output pipe open, which leaked the process
+   * and a reader thread.
+   */
   @Test
   @Timeout(60)
   void killsProcessesThatOutlivePoundctl() throws Exception {
     Poundctl tool =
         tool("setsid sleep 600 & echo $! > " + directory + "/pid; exit 0", Duration.ofMillis(500));
-    // Once its first process is gone the JVM may give its output up, or wait for the other end.
+    // After poundctl exits, the JVM may either close the output or wait for the child process. The
+    // call fails in both cases.
     assertThatThrownBy(() -> tool.list(this::recordSession)).isInstanceOf(IOException.class);
     long pid = Long.parseLong(Files.readString(directory.resolve("pid")).strip());
     while (PeerProcess.findRunning(pid).isPresent()) {
@@ -198,7 +211,7 @@ class PoundctlTest {
     }
   }
 
-  /** The daemon is root. */
+  /** The daemon runs as root, so a world-writable program would let any user run code as root. */
   @Test
   void refusesToRunAWorldWritableProgram() throws Exception {
     Poundctl tool = tool("touch " + directory + "/run", Duration.ofSeconds(20));
@@ -210,7 +223,7 @@ class PoundctlTest {
     assertThat(directory.resolve("run")).doesNotExist();
   }
 
-  /** Its child keeps the output open. */
+  /** The script's child process keeps the output pipe open and must be killed too. */
   @Test
   @Timeout(60)
   void aToolThatHangsIsKilled() throws Exception {

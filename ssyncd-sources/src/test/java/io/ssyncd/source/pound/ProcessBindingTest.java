@@ -41,7 +41,8 @@ class ProcessBindingTest {
   void replacementProcessIsRejectedOnlyOnce() {
     binding.bind(FIRST, FIRST);
     assertThat(binding.accepts(SECOND)).isFalse();
-    binding.bind(SECOND, FIRST); // its write failed, and the node goes on
+    // the write to the second process failed, and the node continues anyway
+    binding.bind(SECOND, FIRST);
     assertThat(binding.accepts(SECOND)).isTrue();
   }
 }

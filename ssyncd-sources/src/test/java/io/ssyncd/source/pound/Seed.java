@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import java.util.Random;
 import org.slf4j.LoggerFactory;
 
-/** Randomness that can be repeated: {@code -Dssyncd.seed=N}. */
+/** Creates random generators whose seed is logged. Repeat a run with {@code -Dssyncd.seed=N}. */
 final class Seed {
   private Seed() {}
 

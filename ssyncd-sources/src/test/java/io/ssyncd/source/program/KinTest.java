@@ -7,9 +7,9 @@ import org.junit.jupiter.api.Timeout;
 
 class KinTest {
   /**
-   * A parent that is over before its child has become another program: for that moment the kernel
-   * shows no environment of the child. It kept the pipe, and the reader waited for good. Without
-   * load it takes thousands of rounds to hit.
+   * Regression test: the kernel shows no environment for a process during exec, so a child whose
+   * parent had exited was missed. The child kept the pipe open and blocked the reader forever.
+   * Without load, the race takes thousands of rounds to occur.
    */
   @Test
   @Timeout(60)

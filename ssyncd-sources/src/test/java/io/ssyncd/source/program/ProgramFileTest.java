@@ -22,7 +22,10 @@ class ProgramFileTest {
     assertThat(ProgramFile.objection(file("rwxr-xr-x").toString())).isEmpty();
   }
 
-  /** As released; {@code others-can-change} says it. */
+  /**
+   * Earlier releases accepted a group-writable program, so it only raises the warning {@code
+   * others-can-change}.
+   */
   @Test
   void acceptsAGroupWritableProgram() throws Exception {
     assertThat(ProgramFile.objection(file("rwxrwxr-x"))).isEmpty();
@@ -47,7 +50,7 @@ class ProgramFileTest {
     assertThat(ProgramFile.objection(hook.toString()).orElseThrow()).contains("replaced");
   }
 
-  /** Whoever can move the directory away can put another one there. */
+  /** A user who can rename an ancestor directory can substitute another program. */
   @Test
   void rejectsAProgramWithAWorldWritableAncestor() throws Exception {
     Path folder = Files.createDirectories(dir.resolve("a/b"));
@@ -57,7 +60,7 @@ class ProgramFileTest {
     assertThat(ProgramFile.objection(program).orElseThrow()).endsWith("chmod o-w " + dir);
   }
 
-  /** The program behind it is fine, until somebody makes it another link. */
+  /** The symlink's target is safe, but any user could replace the symlink. */
   @Test
   void rejectsASymlinkInAWorldWritableDirectory() throws Exception {
     Path open = Files.createDirectory(dir.resolve("open"));

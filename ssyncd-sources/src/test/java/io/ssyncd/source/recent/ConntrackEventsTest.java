@@ -76,7 +76,8 @@ class ConntrackEventsTest {
     }
     long reads = 1 + Duration.ofNanos(System.nanoTime() - began).toMillis() / 20;
 
-    // What is written and not read is in the pipe, 64 KB, and in the write that waits.
+    // Allow for bytes that were written but not yet read: 64 KB in the pipe, plus the blocked
+    // write.
     assertThat(read).isLessThanOrEqualTo(reads * ConntrackEvents.READ_BYTES + 256 * 1024);
   }
 
@@ -96,7 +97,10 @@ class ConntrackEventsTest {
     await().until(() -> health.warnings().isEmpty());
   }
 
-  /** Each change of leader left a process and a thread that waited for it. */
+  /**
+   * Regression test: each change of leader leaked a conntrack process and the thread that waited
+   * for it.
+   */
   @Test
   void processThatIgnoresSigtermIsKilled() throws Exception {
     start("trap '' TERM\necho $$ > '" + dir + "/pid'\nwhile :; do sleep 1; done");
@@ -109,7 +113,10 @@ class ConntrackEventsTest {
     await().until(() -> !running.isAlive());
   }
 
-  /** So did a script around the tool: the tool had the pipe, and the script the signal. */
+  /**
+   * Regression test: with a wrapper script, only the script was signalled, while its conntrack
+   * child kept the pipe open.
+   */
   @Test
   void stopKillsChildProcesses() throws Exception {
     start("sleep 1000 &\necho $! > '" + dir + "/pid'\nwait");
@@ -159,7 +166,7 @@ class ConntrackEventsTest {
     assertThat(Conntrack.OFF.findProgram()).isEmpty();
   }
 
-  /** Polling alone would find it after 15 s. */
+  /** Without conntrack events, polling would find the new client only after 15 s. */
   @Test
   void newClientIsReportedBeforeTheNextScheduledPoll() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
@@ -175,7 +182,7 @@ class ConntrackEventsTest {
                       .withInterval(Duration.ofMinutes(1))));
       try {
         source.start(intake);
-        // Until the tool listens nobody hears of packets.
+        // Keep sending packets, because events are lost until conntrack has subscribed.
         await()
             .until(
                 () -> {
@@ -190,7 +197,10 @@ class ConntrackEventsTest {
     }
   }
 
-  /** No rule uses conntrack there, so the kernel tracks nothing and tells of nobody. */
+  /**
+   * No rule in the test's namespace uses conntrack, so the kernel tracks no connections and sends
+   * no events.
+   */
   @Tag("long")
   @Test
   void warnsIfNewClientsProduceNoConntrackEvents() throws Exception {

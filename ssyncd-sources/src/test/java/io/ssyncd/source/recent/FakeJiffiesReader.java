@@ -1,6 +1,6 @@
 package io.ssyncd.source.recent;
 
-/** Counts jiffies on System.nanoTime(). */
+/** Simulates the kernel's jiffies counter on top of {@link System#nanoTime}. */
 final class FakeJiffiesReader implements JiffiesReader {
   private final long tick;
   private final long base;
@@ -14,7 +14,7 @@ final class FakeJiffiesReader implements JiffiesReader {
     this.base = base;
   }
 
-  /** One that was booted when System.nanoTime() was 0. */
+  /** Returns a counter for a kernel that booted when {@link System#nanoTime} was 0. */
   static FakeJiffiesReader sinceBoot(int hz) {
     return new FakeJiffiesReader(hz, (1L << 32) + Math.round((System.nanoTime() / 1e9 - 300) * hz));
   }
@@ -32,13 +32,16 @@ final class FakeJiffiesReader implements JiffiesReader {
     return readings;
   }
 
-  /** Something that happens before the reading after so many. */
+  /**
+   * Schedules an action to run just before the reading that follows the first {@code count}
+   * readings.
+   */
   synchronized void afterReadings(int count, Runnable what) {
     eventAt = count;
     event = what;
   }
 
-  /** The jiffies of now. */
+  /** Returns the current value of the counter. */
   long jiffies() {
     return read().jiffies();
   }

@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** Tables whose text a test sets. */
+/** Fake xt_recent table files whose contents a test sets. */
 final class FakeRecentTableFiles implements TableFiles {
   private final SortedMap<String, String> texts = new TreeMap<>();
   private final AtomicInteger pieces = new AtomicInteger();
@@ -32,7 +32,10 @@ final class FakeRecentTableFiles implements TableFiles {
     made.merge(table, 1, Integer::sum);
   }
 
-  /** The last rule that named the table went, and one came that makes another. */
+  /**
+   * Replaces the table with a new one, as happens when its last iptables rule is removed and added
+   * again.
+   */
   synchronized void recreate(String table, String... rows) {
     drop(table);
     set(table, rows);
@@ -51,7 +54,7 @@ final class FakeRecentTableFiles implements TableFiles {
     return made.getOrDefault(table, 0);
   }
 
-  /** No look at this table succeeds; null for none. */
+  /** Makes every read of the given table fail. Null makes all tables readable again. */
   void makeUnreadable(@Nullable String table) {
     unreadable = table;
   }
@@ -61,17 +64,17 @@ final class FakeRecentTableFiles implements TableFiles {
     texts.keySet().forEach(table -> made.merge(table, 1, Integer::sum));
   }
 
-  /** A look at this table, once begun, has no end; null for none. */
+  /** Makes reads of the given table continue indefinitely. Null lets them finish. */
   void makeReadEndless(@Nullable String table) {
     endless = table;
   }
 
-  /** The table that an endless look is at. */
+  /** Returns the table on which an endless read is in progress, or null if there is none. */
   @Nullable String tableBeingRead() {
     return underWay;
   }
 
-  /** How many pieces endless looks have handed out. */
+  /** Returns the number of chunks that endless reads have delivered. */
   int chunksDelivered() {
     return pieces.get();
   }

@@ -134,7 +134,7 @@ class JiffiesClockTest {
     assertThat(new TimerListJiffiesReader(file).read().jiffies()).isEqualTo(4295243953L);
   }
 
-  /** Entries came out a second too old where the processors were busy. */
+  /** Regression test: on a host with busy CPUs, xt_recent entries appeared one second too old. */
   @Test
   void delayedReadingIsNotTimestampedBeforeItsJiffiesValue(@TempDir Path dir) throws Exception {
     Path fifo = dir.resolve("timer_list");
@@ -162,7 +162,10 @@ class JiffiesClockTest {
     assertThat(reading.nanos() - counted.get()).isGreaterThanOrEqualTo(0);
   }
 
-  /** What the kernel prints behind the counter took 15 ms, by which all stamps were too young. */
+  /**
+   * Regression test: the kernel took 15 ms to print the text after the counter, which made all
+   * timestamps 15 ms too recent.
+   */
   @Test
   void readingIsTimestampedAfterTheFirstReadOfTimerList() throws Exception {
     AtomicLong asked = new AtomicLong();
@@ -216,7 +219,10 @@ class JiffiesClockTest {
         .hasMessageContaining("recent.scratch-table");
   }
 
-  /** A copy of the file was believed, measured anew ten times a second, and said so in the log. */
+  /**
+   * Regression test: a static copy of timer_list was trusted, which caused ten logged
+   * recalibrations per second.
+   */
   @Test
   void frozenCounterIsReportedAndTheNextReaderIsUsed(@TempDir Path dir) throws Exception {
     FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
@@ -235,7 +241,10 @@ class JiffiesClockTest {
     assertThat(kernel.read().jiffies() - moment.jiffies()).isNotNegative();
   }
 
-  /** A stamp of somebody else's would have put the begin of jiffies too early, for good. */
+  /**
+   * A concurrent writer's newer jiffies value, paired with an earlier time, would skew the clock
+   * calibration permanently.
+   */
   @Test
   void scratchTableReadingIsNotTimestampedBeforeAConcurrentWrite() throws Exception {
     SharedTable files = new SharedTable();
@@ -260,7 +269,10 @@ class JiffiesClockTest {
     assertThat(clock.errorNanos()).isPresent();
   }
 
-  /** An emulated machine on a busy host was 22 ms off and said that it was good to 4 ms. */
+  /**
+   * Regression test: in an emulated machine on a busy host, the clock was 22 ms off but reported an
+   * error of 4 ms.
+   */
   @Test
   void temporarilyLateCounterIncreasesTheErrorEstimate() throws Exception {
     FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
@@ -286,7 +298,10 @@ class JiffiesClockTest {
     }
   }
 
-  /** Its thread ended, and nobody looked after the clock any more. */
+  /**
+   * Regression test: an exception ended the monitoring thread, and the jiffies clock was never
+   * checked again.
+   */
   @Test
   void watchSurvivesAnUnexpectedException() {
     FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
@@ -302,7 +317,8 @@ class JiffiesClockTest {
   }
 
   /**
-   * In a machine that its host kept waiting the clock was measured anew, and was 0.5 s off then.
+   * Regression test: a virtual machine that was stalled by its host recalibrated the clock, which
+   * was then 0.5 s off.
    */
   @Test
   void temporarilyLateReadingsCauseNoRecalibration() throws Exception {
@@ -347,7 +363,7 @@ class JiffiesClockTest {
     assertThat(moment.jiffies()).isBetween(before - 1, after);
   }
 
-  /** Somebody stamps the row right before it is read. */
+  /** A fake xt_recent table in which another process updates the row just before each read. */
   private static final class SharedTable implements TableFiles {
     long stampedAt;
 
@@ -369,7 +385,7 @@ class JiffiesClockTest {
 
         @Override
         public void close() {
-          // Nothing is open.
+          // There is no resource to release.
         }
       };
     }
@@ -386,7 +402,8 @@ class JiffiesClockTest {
   }
 
   /**
-   * An election interrupts a standby's write, and that must not raise a warning about the clock.
+   * An election interrupts a standby's write, and the interrupt must not raise a warning about the
+   * clock.
    */
   @Test
   void interruptIsNotReportedAsAnUnreadableClock(@TempDir Path directory) throws Exception {

@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is missing in a table was taken out of it; a table that was made anew is written back. */
+/**
+ * Tests that rows removed from an xt_recent table are replicated as deletions, while a re-created
+ * table is refilled from the replicated state.
+ */
 class MissingRowsTest extends RecentSourceFixture {
   @Test
   void aRowThatVanishesWhileOthersStayIsDeleted() {
@@ -23,7 +26,10 @@ class MissingRowsTest extends RecentSourceFixture {
     assertThat(replicatedEntry(B)).isNotNull();
   }
 
-  /** Taken for an accident, it was written back: who was let in again was blocked again. */
+  /**
+   * Regression test: an emptied table was treated as an accident and refilled, which blocked
+   * clients that an operator had unblocked.
+   */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 9})
   void removingAllRowsDeletesTheirRecords(int rows) {
@@ -54,7 +60,7 @@ class MissingRowsTest extends RecentSourceFixture {
     assertThat(intake.replacementCount()).isZero();
   }
 
-  /** The node writes, for another table's sake, and the source begins anew in the same term. */
+  /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
   void rowRemovedWhileTheSourceIsPausedIsDeletedInTheSameTerm() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));

@@ -4,7 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Collects what a parser reads. */
+/** Collects the rows that an xt_recent parser reads, and formats rows for tests. */
 final class ParsedRecentRows implements RowHandler {
   final List<RecentRow> rows = new ArrayList<>();
   final List<MalformedRow> malformed = new ArrayList<>();
@@ -23,7 +23,7 @@ final class ParsedRecentRows implements RowHandler {
     return of(text.getBytes(StandardCharsets.ISO_8859_1), Integer.MAX_VALUE);
   }
 
-  /** Fed in pieces of so many bytes. */
+  /** Parses the text in chunks of the given number of bytes. */
   static ParsedRecentRows of(byte[] text, int piece) {
     ParsedRecentRows rows = new ParsedRecentRows();
     RecentTableParser parser = new RecentTableParser("T", JiffiesWidth.BITS_64, rows);
@@ -38,7 +38,7 @@ final class ParsedRecentRows implements RowHandler {
     return new RecentAddress(false, 0, ((long) a << 24) | (b << 16) | (c << 8) | d);
   }
 
-  /** A row as the kernel prints it, from a ring as it lies in memory. */
+  /** Formats a row as the kernel prints it, with the timestamp ring buffer in storage order. */
   static String formatRingRow(
       RecentAddress address, int ttl, long lastSeen, int index, long... ring) {
     StringBuilder text = new StringBuilder("src=" + address + " ttl: " + ttl);
@@ -50,7 +50,7 @@ final class ParsedRecentRows implements RowHandler {
     return text.append('\n').toString();
   }
 
-  /** A row whose ring has not gone round. */
+  /** Formats a row whose timestamp ring buffer has not wrapped around. */
   static String formatRow(RecentAddress address, int ttl, long... stamps) {
     return formatRingRow(address, ttl, stamps[stamps.length - 1], stamps.length, stamps);
   }

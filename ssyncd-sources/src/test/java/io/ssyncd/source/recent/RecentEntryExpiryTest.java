@@ -15,7 +15,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A policy says that an entry of T counts for a minute. */
+/**
+ * Tests the expiry of xt_recent records, with a policy that gives entries of table T a lifetime of
+ * one minute.
+ */
 class RecentEntryExpiryTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
   private static final RecentAddress A = ParsedRecentRows.v4(10, 0, 0, 1);

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A source that reads tables of text, and a table of the cluster that takes what it reports. */
+/**
+ * Sets up an xt_recent source that reads fake table files and reports changes to an in-memory
+ * replicated state.
+ */
 abstract class RecentSourceFixture {
   static final RecentAddress A = ParsedRecentRows.v4(10, 0, 0, 1);
   static final RecentAddress B = ParsedRecentRows.v4(10, 0, 0, 2);
@@ -71,7 +74,7 @@ abstract class RecentSourceFixture {
     intake.clearOfferedMutations();
   }
 
-  /** Two more looks at the table have begun and ended. */
+  /** Waits until at least two more polls of table T have started and finished. */
   void awaitTwoPolls() {
     KernelTable table = tables.table("T");
     long now = readings(table);

@@ -97,7 +97,10 @@ class RecentSourceTest extends RecentSourceFixture {
     await().until(() -> warned("xt-recent-missing"));
   }
 
-  /** A follower's was shown as if there were none. */
+  /**
+   * Regression test: a follower's status showed xt_recent as unavailable although the module was
+   * loaded.
+   */
   @Test
   void sourceThatIsNotStartedReportsWhetherXtRecentIsLoaded() {
     assertThat(source.status().connected()).isTrue();
@@ -142,7 +145,7 @@ class RecentSourceTest extends RecentSourceFixture {
     assertThat(intake.offeredMutations()).isEmpty();
   }
 
-  /** A row of nonsense was a line of the log at each look, twenty a second. */
+  /** Regression test: a malformed row was logged on every poll, twenty times per second. */
   @Test
   void malformedRowsAreLoggedAtMostOncePerMinute() {
     KernelTables quiet = new KernelTables(RecentConfig.defaults(), new FakeRecentTableFiles());
@@ -292,7 +295,10 @@ class RecentSourceTest extends RecentSourceFixture {
     assertThat(intake.replacementCount()).isZero();
   }
 
-  /** The single reader was in a table of 100,000 rows for seconds, and all others waited. */
+  /**
+   * Regression test: the only reader thread spent seconds on a table of 100,000 rows, which delayed
+   * all other tables.
+   */
   @Test
   void aNewClientDoesNotWaitForALongTableThatIsBeingRead() {
     files.set("LONG", ParsedRecentRows.formatRow(A, 64, then));
@@ -310,7 +316,9 @@ class RecentSourceTest extends RecentSourceFixture {
     await().until(() -> intake.table().get(new RecentKey("LONG", C.toBytes())) != null);
   }
 
-  /** The look that is under way may have passed the place of the new row: it is no answer. */
+  /**
+   * The poll in progress may already have passed the new row's position, so another poll is needed.
+   */
   @Test
   void hintDuringAPollTriggersAnotherPoll() throws Exception {
     RecentConfig config = tables.config().withInterval(Duration.ofMinutes(1));
@@ -324,7 +332,7 @@ class RecentSourceTest extends RecentSourceFixture {
     Thread thread = new Thread(session);
     thread.start();
     try {
-      // Until its pauses are those of the interval.
+      // Trigger polls until the schedule has enough samples to use the configured interval.
       await()
           .until(() -> hinted(session, readings(tables.table("T")) > PollSchedule.LOOKS_WEIGHED));
       files.makeReadEndless("T");

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.code_intelligence.jazzer.mutation.annotation.NotNull;
 
-/** Any text is rows and errors, the same in pieces as at once, and a row read is a row printed. */
+/**
+ * Fuzzes the xt_recent parser. Any input must give the same rows and errors whether it is parsed in
+ * chunks or at once, and every parsed row must parse again after formatting.
+ */
 class RecentTableParserFuzz {
   @FuzzTest(maxDuration = "5s")
   void parsesArbitraryInputIdenticallyInChunksAndAtOnce(byte @NotNull [] text) {

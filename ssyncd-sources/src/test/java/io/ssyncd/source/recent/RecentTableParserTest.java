@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RecentTableParserTest {
-  /** As Linux 6.18 printed them. */
+  /** Rows of an xt_recent table as printed by Linux 6.18. */
   private static final String RECORDED =
       """
       src=10.0.0.1 ttl: 64 last_seen: 4295412904 oldest_pkt: 1 4295412904

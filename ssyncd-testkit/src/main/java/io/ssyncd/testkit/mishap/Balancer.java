@@ -11,8 +11,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * One balancer: a network namespace with its rules, Pound, keepalived and ssyncd. Used by one
- * thread.
+ * A simulated load balancer host in the fault injection test: a network namespace with firewall
+ * rules, Pound, keepalived and ssyncd. Not thread-safe.
  */
 final class Balancer implements AutoCloseable {
   private static final long RUN_BYTES = 1L << 20;
@@ -31,9 +31,10 @@ final class Balancer implements AutoCloseable {
   private boolean keepalivedRuns;
 
   /**
-   * Prepares the balancer and starts its Pound. {@link #boot} starts the rest.
+   * Prepares the balancer and starts its Pound. {@link #boot} loads the firewall rules and starts
+   * keepalived and ssyncd.
    *
-   * @param number from 1
+   * @param number the balancer's number, starting at 1
    */
   Balancer(MishapTestbed.Setup setup, BalancerNetwork network, int number, Path clusterDirectory)
       throws IOException, InterruptedException {
@@ -89,17 +90,20 @@ final class Balancer implements AutoCloseable {
     return dataDisk;
   }
 
-  /** Runs a shell script in the balancer's namespace. The first failed command ends it. */
+  /**
+   * Runs a shell script in the balancer's network namespace. The script stops at the first failed
+   * command.
+   */
   void shell(String script) throws IOException, InterruptedException {
     String unused = namespace.run("sh", "-ec", script);
   }
 
-  /** Loads the nftables farm. An existing map keeps its elements. */
+  /** Loads the nftables load-balancing rules. An existing map keeps its elements. */
   void loadNftRules() throws IOException, InterruptedException {
     String unused = namespace.run("nft", "-f", directory.resolve("farm.nft").toString());
   }
 
-  /** Loads the iptables farm. An existing xt_recent table keeps its entries. */
+  /** Loads the iptables load-balancing rules. An existing xt_recent table keeps its entries. */
   void loadIptablesRules() throws IOException, InterruptedException {
     String unused =
         namespace.run(
@@ -147,7 +151,7 @@ final class Balancer implements AutoCloseable {
   /** Stops keepalived with SIGTERM, so that it releases the VIP. */
   void stopKeepalived() {
     if (keepalivedRuns) {
-      // Send SIGCONT as systemd does, so that a suspended keepalived can handle SIGTERM.
+      // Like systemd, send SIGCONT as well as SIGTERM, so that a suspended keepalived can exit.
       keepalivedProcesses().forEach(Signals::resume);
       keepalived.stop();
       keepalivedRuns = false;
@@ -190,7 +194,10 @@ final class Balancer implements AutoCloseable {
     runDirectory.erase();
   }
 
-  /** Loads the rules and starts every service that is not running. Does not wait for ssyncd. */
+  /**
+   * Loads the firewall rules and starts each of Pound, keepalived and ssyncd that is not running.
+   * Does not wait for ssyncd to become ready.
+   */
   void boot() throws IOException, InterruptedException {
     setLink(true);
     setForwarding(true);

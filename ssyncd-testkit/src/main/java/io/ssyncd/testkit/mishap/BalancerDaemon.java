@@ -92,7 +92,7 @@ final class BalancerDaemon {
     return directory.resolve("run/ssyncd.sock");
   }
 
-  /** The process name by which keepalived tracks this daemon. */
+  /** Returns the process name by which keepalived tracks this daemon. */
   String processName() {
     return alias.name();
   }
@@ -104,7 +104,7 @@ final class BalancerDaemon {
         .flatMap(running -> ProcessHandle.of(running.pid()));
   }
 
-  /** Starts the daemon unless it is running. Does not wait for it. */
+  /** Starts the daemon unless it is running, without waiting for it to become ready. */
   void start() {
     if (process().isEmpty()) {
       kill();

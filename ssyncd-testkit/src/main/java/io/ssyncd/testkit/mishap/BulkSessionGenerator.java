@@ -16,7 +16,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates Pound sessions through the VIP, over persistent connections and without tracking them.
+ * Generates load by creating many Pound sessions through the VIP, over persistent HTTP connections.
+ * The test does not check which backends these sessions reach.
  */
 final class BulkSessionGenerator {
   private static final int CONNECTIONS = 4;
@@ -42,8 +43,8 @@ final class BulkSessionGenerator {
   }
 
   /**
-   * Sends requests with new cookies, at most at the given rate. Returns after the count or the time
-   * limit.
+   * Creates sessions by sending requests with new cookies, at most {@code perSecond} per second.
+   * Returns after {@code count} requests or when the time limit expires.
    */
   static Result create(NetworkNamespace clientHost, int count, int perSecond, Duration limit)
       throws IOException, InterruptedException {

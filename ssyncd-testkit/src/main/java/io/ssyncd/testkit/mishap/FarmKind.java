@@ -2,7 +2,10 @@ package io.ssyncd.testkit.mishap;
 
 import java.util.Locale;
 
-/** A kind of sticky session. Each kind has its own farm behind a port of the VIP. */
+/**
+ * The mechanism that keeps a client on one backend. The test runs one farm for each mechanism, on
+ * its own port of the VIP.
+ */
 enum FarmKind {
   /** Pound, which identifies a client by a cookie. */
   HTTP(80),

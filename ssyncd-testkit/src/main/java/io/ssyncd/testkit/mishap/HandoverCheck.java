@@ -12,10 +12,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * Measures one kind of handover under continuous new clients. No established client may move, and a
- * new client may move only if it was first served within one second of a VIP move. A planned
- * handover must move the VIP exactly once, and all members must exit 0 within 10 s after the former
- * leader is back in service.
+ * Tests one way of changing the leader while new clients keep arriving. No established client may
+ * change its backend, and a new client may do so only if it was first served within one second of a
+ * VIP move. A planned handover must move the VIP exactly once. After a planned handover, {@code
+ * ssyncdctl status} must exit with 0 on all members within 10 s of the former leader's return to
+ * service.
  */
 final class HandoverCheck {
   private static final int NEW_CLIENTS_PER_SECOND = 20;

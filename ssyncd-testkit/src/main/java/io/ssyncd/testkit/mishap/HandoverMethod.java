@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;
 
-/** A way in which the serving balancer loses its role. */
+/** A command or fault that makes the serving balancer give up leadership and the VIP. */
 enum HandoverMethod {
   SWITCH,
   DRAIN,
@@ -20,7 +20,7 @@ enum HandoverMethod {
   /**
    * Starts the handover.
    *
-   * @param standby the member that asks for leadership in a switch
+   * @param standby the member that requests leadership if the method is {@link #SWITCH}
    * @return why the command failed; empty if it succeeded
    */
   Optional<String> apply(Balancer leader, Balancer standby)

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Builds and parses the minimal HTTP messages that the drill's clients and servers exchange. */
+/** Builds and parses the minimal HTTP messages that the test's clients and servers exchange. */
 final class HttpMessages {
   /** The name of the session cookie. */
   static final String COOKIE = "sid";

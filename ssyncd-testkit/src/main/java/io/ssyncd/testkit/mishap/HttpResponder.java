@@ -74,7 +74,8 @@ final class HttpResponder implements Closeable {
         connection.getOutputStream().write(HttpMessages.response(request[2], body));
       }
     } catch (IOException clientGone) {
-      // Clients close idle connections and abandon slow requests. They count their own failures.
+      // Ignore the error, because clients normally close idle connections and abandon slow
+      // requests. The clients count their own failures.
     }
   }
 

@@ -4,10 +4,11 @@ import java.io.IOException;
 import java.util.function.Consumer;
 
 /**
- * One kind of fault or operator error that the drill injects. Another fault or a reboot may affect
- * the same balancer between {@code apply} and {@code undo}, so both must work in any state.
+ * One kind of fault or operator error that the fault injection test injects. Another fault or a
+ * reboot may affect the same balancer between {@code apply} and {@code undo}, so both actions must
+ * work in any state.
  *
- * @param lasting whether the cluster stays impaired until the fault is undone; in CI mode the drill
+ * @param lasting whether the cluster stays impaired until the fault is undone; in CI mode the test
  *     then waits for the members to detect the fault
  */
 record Mishap(String name, boolean lasting, Action apply, Action undo) {

@@ -18,7 +18,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The catalogue of faults that the drill can inject. A new fault needs only an entry in this class.
+ * The catalogue of faults that the fault injection test can inject. A new fault needs only an entry
+ * in this class.
  */
 final class MishapCatalog {
   static final List<Mishap> ALL =

@@ -8,17 +8,17 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Injects faults and checks the guarantees of {@code status}.
+ * Injects faults and checks two guarantees of {@code ssyncdctl status}.
  *
- * <ol>
- *   <li>If {@code status} exits with 0 on any member five seconds after the faults, clients are
- *       served. Cutting the leader's power then moves no established client to another backend and
+ * <ul>
+ *   <li>If the command exits with 0 on any member five seconds after the faults, clients are
+ *       served. Cutting the leader's power then moves no established client to another backend, and
  *       interrupts service for at most 3 s.
- *   <li>{@code status} exits with 0 on every member within 90 s after the faults are undone and the
+ *   <li>The command exits with 0 on every member within 90 s after the faults are undone and the
  *       advice in its warnings is followed.
- * </ol>
+ * </ul>
  *
- * <p>A client is established one second after it reached its backend. These time limits are
+ * <p>A client counts as established one second after it reached its backend. These time limits are
  * unreliable on a shared CI host, so CI mode waits for each outcome instead, and counts only
  * clients that had their backend before the faults.
  */
@@ -158,7 +158,8 @@ final class MishapCheck {
     traffic.interruptions().reset();
     long killedAt = System.nanoTime();
     leader.powerOff();
-    // The VIP can move more than once, so the measurement lasts until a new leader holds it.
+    // Measure the interruption until a new leader holds the VIP, because the VIP can move more than
+    // once during a failover.
     boolean tookOver =
         Wait.until(
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,

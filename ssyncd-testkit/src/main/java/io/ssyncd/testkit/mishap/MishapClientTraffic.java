@@ -30,24 +30,28 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients that reach all three farms through the VIP, with one connection for each request. Regular
- * clients send requests throughout. New clients send one request, and more only in {@link
+ * Simulates clients that reach the Pound, nftables and xt_recent farms through the VIP, with one
+ * connection for each request. "Regular" clients are long-lived and send requests continuously.
+ * "New" clients send one request when they are created, and further requests only in {@link
  * #requestAll}. Times are readings of {@link System#nanoTime}.
  *
- * <p>A thread inherits the network namespace of its creator. Only threads inside the client
- * namespace may therefore submit work to the pool.
+ * <p>A thread inherits the network namespace of its creator, so only threads inside the clients'
+ * namespace may submit work to the thread pool.
  */
 final class MishapClientTraffic implements AutoCloseable {
   static final int REGULAR_CLIENTS_PER_KIND = 30;
 
-  /** The time between two requests of regular clients of one kind. */
+  /** The interval at which one of the long-lived clients of each farm sends a request. */
   private static final long PROBE_MILLIS = 100;
 
   private static final int CONNECT_TIMEOUT_MILLIS = 900;
   private static final int READ_TIMEOUT_MILLIS = 2000;
   private static final int PARALLEL_REQUESTS = 6;
 
-  /** Keeps each xt_recent table well below the kernel's default limit of 100 entries. */
+  /**
+   * The maximum number of new clients of the xt_recent farm. The limit keeps each of the four
+   * xt_recent tables below the kernel's default capacity of 100 entries.
+   */
   private static final int MAX_NEW_RECENT_CLIENTS = 180;
 
   private static final int NEW_RECENT_CLIENTS_PER_SECOND = 5;
@@ -102,7 +106,7 @@ final class MishapClientTraffic implements AutoCloseable {
     return MishapFarms.clientAddress(addresses.getAndIncrement());
   }
 
-  /** Starts the continuous requests of the regular clients. */
+  /** Starts the continuous requests of the long-lived clients. */
   void start() throws IOException, InterruptedException {
     for (FarmKind kind : FarmKind.values()) {
       List<Client> clients = regularClients.stream().filter(each -> each.kind == kind).toList();
@@ -164,7 +168,10 @@ final class MishapClientTraffic implements AutoCloseable {
     arrivals.clear();
   }
 
-  /** The number of new clients that have reached a backend. */
+  /**
+   * Returns how many of the clients created by {@link #startNewClients} have received a response
+   * from a backend.
+   */
   long servedNewClients() {
     return newClients.stream().filter(client -> client.backend != null).count();
   }
@@ -183,10 +190,10 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Sends a request for every regular client and every new client that has a backend. Each client
-   * retries once.
+   * Sends one request for every long-lived client and for every new client that has been served
+   * before. A failed request is retried once.
    *
-   * @return the first client's failure; empty if all clients were served
+   * @return the first failure message; empty if all clients were served
    */
   Optional<String> requestAll() throws IOException, InterruptedException {
     List<Client> clients = new ArrayList<>(regularClients);
@@ -216,7 +223,10 @@ final class MishapClientTraffic implements AutoCloseable {
     return Optional.empty();
   }
 
-  /** A failure needs no handling here, because it appears as a gap in {@link #interruptions}. */
+  /**
+   * Sends the client's request on the thread pool. A failure needs no handling, because {@link
+   * #interruptions} measures it as a gap between responses.
+   */
   private void requestInBackground(Client client) {
     requests.execute(() -> request(client));
   }

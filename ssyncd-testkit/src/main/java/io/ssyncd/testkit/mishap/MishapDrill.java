@@ -15,7 +15,10 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
 
-/** The entry point of scripts/mishap-drill, which documents the arguments and exit codes. */
+/**
+ * The main class of the fault injection test. The script {@code scripts/mishap-drill} starts this
+ * class and documents its arguments and exit codes.
+ */
 public final class MishapDrill {
   private static final int FAILED = 1;
   private static final int USAGE = 64;
@@ -30,7 +33,7 @@ public final class MishapDrill {
 
   private MishapDrill() {}
 
-  /** Runs the drill and exits. */
+  /** Runs the fault injection test and exits the JVM with the test's exit code. */
   public static void main(String[] args) throws InterruptedException {
     int exit;
     try {

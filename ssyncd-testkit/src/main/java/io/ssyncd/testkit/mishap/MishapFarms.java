@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * The addresses and configuration of the drill's three farms (Pound, nftables and xt_recent), which
- * are the same on all balancers.
+ * The addresses and configuration of the three farms (Pound, nftables and xt_recent) in the fault
+ * injection test. They are the same on all balancers.
  */
 final class MishapFarms {
   static final String VIP = KeepalivedExample.VIP;
 
-  /** The addresses of all clients. They exist only in the drill's namespaces. */
+  /** The subnet of all simulated clients. It exists only in the test's network namespaces. */
   static final String CLIENT_NETWORK = "10.64.0.0/10";
 
   static final int BACKEND_PORT = 8080;
@@ -27,7 +27,7 @@ final class MishapFarms {
   /** The name of Pound's farm and of the nftables table. */
   static final String NAME = "shop";
 
-  /** The path of the Pound service whose clients the drill tracks. */
+  /** The URL path of the Pound service whose clients are checked for backend changes. */
   static final String TRACKED_PATH = "/web/";
 
   /**
@@ -36,14 +36,14 @@ final class MishapFarms {
    */
   static final String BULK_PATH = "/bulk/";
 
-  /** The paths in the order of the services in pound.cfg. */
+  /** The URL paths of Pound's services, in the order of the services in pound.cfg. */
   static final List<String> SERVICE_PATHS = List.of(TRACKED_PATH, BULK_PATH);
 
   static final int BULK_TTL_SECONDS = 60;
 
   /**
-   * The TTL of the sessions of tracked clients. It equals the timeout in the example file
-   * nftables-farm.nft.
+   * The session TTL of the clients that are checked for backend changes. It equals the timeout in
+   * the example file nftables-farm.nft.
    */
   static final int TTL_SECONDS = 600;
 
@@ -66,14 +66,15 @@ final class MishapFarms {
   }
 
   /**
-   * Returns the Pound farm configuration in which the service for tracked clients uses the given
+   * Returns a Pound farm configuration whose service at {@link #TRACKED_PATH} uses the given
    * backends, in the given order.
    */
   static Farm poundFarm(List<String> addresses) {
     List<Farm.Backend> backends =
         addresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
-    // With one backend, Pound keeps its backend connections open. Opening one for each request
-    // would take a third of a core from the balancers, which share the host with the clients.
+    // The bulk service has a single backend, because Pound then keeps its backend connections open.
+    // Opening a connection for each request would take a third of a core from the balancers, which
+    // share the host with the clients.
     List<Farm.Backend> bulk =
         List.of(Farm.Backend.of(BACKENDS.get(BACKENDS.size() - 1), BACKEND_PORT));
     List<Farm.Service> services =
@@ -89,7 +90,10 @@ final class MishapFarms {
         name, SimulatorSessionType.COOKIE, HttpMessages.COOKIE, ttlSeconds, backends, null, path);
   }
 
-  /** The distribution's example farm, with the drill's addresses and port. */
+  /**
+   * Returns the nftables rules of the distribution's example farm, adapted to the test's addresses
+   * and port.
+   */
   static String nftRules(Distribution distribution) throws IOException {
     return Files.readString(distribution.home().resolve("deploy/examples/nftables-farm.nft"))
         .replace("10.0.0.100", VIP)
@@ -98,7 +102,10 @@ final class MishapFarms {
         .replace("10.1.0.12", BACKENDS.get(1));
   }
 
-  /** Input for iptables-restore. A known client keeps its backend; a new one gets a random one. */
+  /**
+   * Returns the xt_recent load-balancing rules as input for iptables-restore. A known client keeps
+   * its backend, and a new client gets a random backend.
+   */
   static String iptablesRules() {
     StringBuilder chains = new StringBuilder(":FARM - [0:0]\n");
     StringBuilder known = new StringBuilder();

@@ -5,9 +5,15 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Runs rounds on one testbed, and replaces the testbed when a round leaves it unusable. */
+/**
+ * Runs the rounds of the fault injection test on one cluster, and builds a new cluster when a round
+ * leaves the current one unusable.
+ */
 final class MishapRoundRunner implements AutoCloseable {
-  /** The work of one round. It starts with a healthy cluster and should leave one. */
+  /**
+   * The steps of one test round. A round starts with a healthy cluster and should leave the cluster
+   * healthy.
+   */
   interface Body {
     void run(MishapTestbed testbed, Round round) throws IOException, InterruptedException;
   }
@@ -26,9 +32,9 @@ final class MishapRoundRunner implements AutoCloseable {
   }
 
   /**
-   * Runs and prints one round.
+   * Runs one test round and prints its outcome.
    *
-   * @param replay the arguments of the drill that repeat this round
+   * @param replay the command-line arguments that repeat this round
    * @throws IOException if two new clusters in a row do not become healthy
    */
   void run(String title, String replay, Body body) throws IOException, InterruptedException {
@@ -94,7 +100,10 @@ final class MishapRoundRunner implements AutoCloseable {
     return failures.isEmpty() && unhealthyClusters == 0;
   }
 
-  /** Removes the current testbed. A shutdown hook may call this. */
+  /**
+   * Stops the current testbed's processes and removes its namespaces and mounts. A shutdown hook
+   * may call this method.
+   */
   @Override
   public void close() {
     MishapTestbed testbed = current;

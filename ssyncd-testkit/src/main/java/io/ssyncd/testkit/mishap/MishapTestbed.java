@@ -21,9 +21,9 @@ import java.util.concurrent.Executors;
 import java.util.stream.Collectors;
 
 /**
- * Three balancers, a host for the clients and a host for the backends, on one bridge. All names and
- * paths are private to this object, so several drills can run on one machine. Used by one thread,
- * except for {@link #close}.
+ * The environment of the fault injection test: three balancers, a host for the clients and a host
+ * for the backends, on one bridge. All names and paths are private to this object, so several tests
+ * can run on one machine. Not thread-safe, except for {@link #close}.
  */
 final class MishapTestbed implements AutoCloseable {
   static final int BALANCERS = 3;
@@ -31,7 +31,7 @@ final class MishapTestbed implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
 
   /**
-   * What all testbeds of one drill share.
+   * The settings that stay the same when the test replaces an unusable testbed with a new one.
    *
    * @param directory the parent of the certificates and of each testbed's directory
    */
@@ -86,7 +86,7 @@ final class MishapTestbed implements AutoCloseable {
     resources.push(traffic);
   }
 
-  /** Builds a testbed. The caller must close it even if {@link #start} fails. */
+  /** Builds a testbed. The caller must close the testbed even if {@link #start} fails. */
   static MishapTestbed create(Setup setup, Path directory)
       throws IOException, InterruptedException {
     Deque<AutoCloseable> resources = new ArrayDeque<>();
@@ -144,7 +144,7 @@ final class MishapTestbed implements AutoCloseable {
     return Wait.until(START_LIMIT, () -> statuses().stream().allMatch(Status::isHealthy));
   }
 
-  /** The directory with each balancer's configuration files and logs. */
+  /** Returns the directory with each balancer's configuration files and logs. */
   Path directory() {
     return directory;
   }
@@ -166,7 +166,10 @@ final class MishapTestbed implements AutoCloseable {
     return clientHost;
   }
 
-  /** Asks all members at once, so a hung member does not delay the other responses. */
+  /**
+   * Requests the status of all members in parallel, so that a hung member does not delay the other
+   * responses.
+   */
   List<CompletableFuture<Status>> requestStatuses() {
     return balancers.stream()
         .map(balancer -> CompletableFuture.supplyAsync(() -> Status.of(balancer), polls))
@@ -177,12 +180,12 @@ final class MishapTestbed implements AutoCloseable {
     return requestStatuses().stream().map(CompletableFuture::join).toList();
   }
 
-  /** The leader that the given member reports. */
+  /** Returns the balancer that the given status names as the leader, or empty if it names none. */
   Optional<Balancer> leader(Status status) {
     return balancers.stream().filter(each -> each.toString().equals(status.leader())).findFirst();
   }
 
-  /** The leader, followed by the standbys in the order of {@link #balancers}. */
+  /** Returns the leader, followed by the standbys in descending order of VRRP priority. */
   List<Balancer> leaderFirst() throws IOException {
     Balancer leader =
         statuses().stream()

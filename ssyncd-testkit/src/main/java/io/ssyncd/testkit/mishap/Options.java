@@ -14,7 +14,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The command line options of scripts/mishap-drill, which documents them.
+ * The command-line options of the fault injection test; {@code scripts/mishap-drill} documents
+ * them.
  *
  * @param rate new sessions per second in the false alarm check (mode {@code quiet})
  * @param only the scenarios or handovers to run; empty for all
@@ -30,7 +31,10 @@ record Options(
     PromotionGateMode gate,
     List<String> only,
     @Nullable Path distribution) {
-  /** The mode of the drill, selected by the first command line argument. */
+  /**
+   * Selects which checks the fault injection test runs. The first command-line argument gives the
+   * mode.
+   */
   enum Mode {
     MISHAPS,
     CI,

@@ -8,10 +8,11 @@ import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Gives keepalived a process name that identifies one daemon. The example tracks the name {@code
- * ssyncd}, which all daemons on this machine share. The alias is an idle process with a unique name
- * that exists exactly while its daemon has that name. The daemon takes the name only after it has
- * replaced a stale track file, so tracking its command line would not be equivalent.
+ * Lets keepalived track one daemon among several on the same machine. The example keepalived.conf
+ * tracks the process name {@code ssyncd}, which all daemons share. This class therefore runs an
+ * idle process with a unique name, from the moment the daemon names itself {@code ssyncd} until the
+ * daemon exits. Tracking the daemon's command line would report the daemon too early, before it has
+ * replaced a stale track file.
  */
 final class ProcessAlias {
   private static final long POLL_MILLIS = 10;

@@ -4,18 +4,24 @@ import io.ssyncd.pound.standin.Farm;
 import java.io.IOException;
 import java.util.Optional;
 
-/** The Pound of one balancer, real or simulated. Used by one thread. */
+/** Controls the real or simulated Pound of one balancer. Not thread-safe. */
 interface Proxy extends AutoCloseable {
-  /** Writes pound.cfg. A running Pound does not read it again. */
+  /** Writes pound.cfg. The change takes effect only when Pound restarts. */
   void configure(Farm farm) throws IOException;
 
-  /** Kills a running Pound and starts a new one without sessions. Returns when it listens. */
+  /**
+   * Kills Pound if it is running, and starts a new Pound without sessions. Returns once the new
+   * Pound is listening.
+   */
   void restart() throws IOException, InterruptedException;
 
   /** Kills only the worker process, which Pound's monitor replaces at once. */
   void killWorker() throws IOException, InterruptedException;
 
-  /** The process that serves clients and owns the session socket; empty if Pound is not running. */
+  /**
+   * Returns the Pound process that serves clients and owns the session socket, or empty if Pound is
+   * not running.
+   */
   Optional<ProcessHandle> worker();
 
   /** Kills all Pound processes. {@link #restart} may still be called afterwards. */

@@ -7,7 +7,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** The real Pound that {@code SSYNCD_POUND} names, in a balancer's network namespace. */
+/**
+ * Runs the real Pound binary, given by the environment variable {@code SSYNCD_POUND}, in a
+ * balancer's network namespace.
+ */
 final class RealProxy implements Proxy {
   private final NetworkNamespace namespace;
   private final RealPound pound;

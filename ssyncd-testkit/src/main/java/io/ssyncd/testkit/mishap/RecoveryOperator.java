@@ -23,7 +23,10 @@ final class RecoveryOperator {
    */
   private static final Duration STABLE = Duration.ofSeconds(1);
 
-  /** How long a warning must persist before its remedy is applied or repeated. */
+  /**
+   * How long a status warning must persist before the simulated operator applies, or repeats, the
+   * fix that the warning recommends.
+   */
   private static final Duration REACTION = Duration.ofSeconds(3);
 
   /** If recovery takes longer than this, the report includes the full text of the last warnings. */
@@ -67,7 +70,10 @@ final class RecoveryOperator {
         .map(since -> Duration.ofNanos(since - start));
   }
 
-  /** Like {@link #await(Duration)}, and records the outcome in the round. */
+  /**
+   * Waits until every member is healthy and clients are served, and records the outcome in the test
+   * round. Returns the elapsed time, or empty on timeout.
+   */
   Optional<Duration> await(Duration limit, Round round) throws IOException, InterruptedException {
     Optional<Duration> time = await(limit);
     if (!actions.isEmpty()) {

@@ -6,7 +6,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Collects and prints the outcome of one round. */
+/** Collects and prints the notes and failures of one round of the fault injection test. */
 final class Round {
   private final String title;
   private final long startNanos = System.nanoTime();
@@ -44,7 +44,7 @@ final class Round {
     evidence.add("At " + now() + ": " + text);
   }
 
-  /** Fails the round and marks the cluster as unusable for the next one. */
+  /** Marks this test round as failed, and requests a new cluster for the next round. */
   void failAndRequireRebuild(String text) {
     fail(text);
     needsRebuild = true;
@@ -63,7 +63,10 @@ final class Round {
     return title + ": " + String.join(" ", failures);
   }
 
-  /** Prints one line, and for a failed round the evidence and the given hint. */
+  /**
+   * Prints a one-line result of this test round. For a failed round, also prints the recorded
+   * statuses, the VIP moves, the log directory and the given hint.
+   */
   void print(MishapTestbed testbed, String hint) {
     System.out.printf(
         "%s %s %s (%s): %s%n",

@@ -71,7 +71,10 @@ record Scenario(List<Step> steps) {
     return new Scenario(steps);
   }
 
-  /** Picks the leader with a probability of 50 %, and otherwise one of the two standbys. */
+  /**
+   * Returns the index of the balancer on which to inject a fault: the leader (0) with a probability
+   * of 50 %, and otherwise one of the two standbys.
+   */
   private static int randomRole(Random random) {
     return random.nextBoolean() ? 0 : 1 + random.nextInt(2);
   }

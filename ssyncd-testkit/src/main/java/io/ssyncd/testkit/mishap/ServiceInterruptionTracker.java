@@ -23,7 +23,10 @@ final class ServiceInterruptionTracker {
     lastServed.put(kind, now);
   }
 
-  /** The longest interruption since {@link #reset}, including one that has not ended. */
+  /**
+   * Returns the longest service interruption since {@link #reset}, including one that has not
+   * ended.
+   */
   synchronized Duration longest() {
     long now = System.nanoTime();
     return Duration.ofNanos(

@@ -3,7 +3,10 @@ package io.ssyncd.testkit.mishap;
 import io.ssyncd.testkit.ExternalCommand;
 import java.util.List;
 
-/** The signals that {@link ProcessHandle} cannot send. A process that has exited is ignored. */
+/**
+ * Sends SIGSTOP and SIGCONT, which {@link ProcessHandle} cannot send. A process that has exited is
+ * ignored.
+ */
 final class Signals {
   private Signals() {}
 

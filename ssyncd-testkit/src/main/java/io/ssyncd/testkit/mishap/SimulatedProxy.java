@@ -97,12 +97,15 @@ final class SimulatedProxy implements Proxy {
 
   /**
    * The main class of the simulator process. The process exits when its standard input closes, so
-   * it cannot outlive the drill.
+   * it cannot outlive the test.
    */
   static final class Listener {
     private Listener() {}
 
-    /** Takes the path of pound.cfg and the name of a {@link Options.WriteCost}. */
+    /**
+     * Runs the simulator and its HTTP listener. The arguments are the path of pound.cfg and the
+     * name of an {@link Options.WriteCost} constant.
+     */
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);

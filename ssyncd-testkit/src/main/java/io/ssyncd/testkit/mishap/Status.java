@@ -10,11 +10,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One member's response to {@code status}.
+ * One member's response to the control command {@code status}.
  *
  * @param exit the exit code, or {@link #NO_RESPONSE}
- * @param json the status document; missing without a response
- * @param error why there is no document, or null
+ * @param json the status document; a missing node if the member did not respond
+ * @param error the reason why there is no status document, or null on success
  */
 record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error) {
   static final int NO_RESPONSE = -1;
@@ -35,18 +35,24 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
     return exit == 0;
   }
 
-  /** The name of the leader that this member knows; empty if it knows none. */
+  /**
+   * Returns the name of the leader according to this member, or an empty string if the member knows
+   * no leader.
+   */
   String leader() {
     return json.path("leader").asText("");
   }
 
-  /** Whether this member leads, holds the VIP and replicates its sessions. */
+  /** Returns whether this member is the leader, holds the VIP and replicates its sessions. */
   boolean isServing() {
     return json.path("state").asText().equals("INGESTING")
         && json.path("keepalived").path("vip").asText().equals("here");
   }
 
-  /** The text of the first warning of each code. */
+  /**
+   * Returns the member's warnings as a map from warning code to text. If a code occurs several
+   * times, the first text is kept.
+   */
   Map<String, String> warnings() {
     Map<String, String> texts = new TreeMap<>();
     for (JsonNode warning : json.path("warnings")) {
@@ -55,7 +61,7 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
     return texts;
   }
 
-  /** The member's state on one line, followed by one line for each warning. */
+  /** Formats the member's state on one line, followed by one line for each warning. */
   String describe() {
     if (error != null) {
       return balancer + ": no status (" + error + ")";

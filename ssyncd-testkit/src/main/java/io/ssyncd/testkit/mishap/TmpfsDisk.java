@@ -34,7 +34,8 @@ final class TmpfsDisk implements AutoCloseable {
    */
   void fill() throws IOException, InterruptedException {
     FileStore store = Files.getFileStore(path);
-    // The resize fails if the daemon has allocated more in the meantime.
+    // Retry the resize, because it fails if the daemon has written more data since the used space
+    // was read.
     if (!Wait.until(
         Duration.ofSeconds(10),
         () ->
@@ -42,12 +43,15 @@ final class TmpfsDisk implements AutoCloseable {
                 == 0)) {
       throw new IOException("The file system at " + path + " could not be shrunk.");
     }
-    // dd ends with an error when no space is left.
+    // Ignore the exit code, because dd fails as intended when no space is left.
     ExternalCommand.Result unused =
         ExternalCommand.run(List.of("dd", "if=/dev/zero", "bs=4096", "of=" + fillerFile()));
   }
 
-  /** Undoes {@link #fill}. */
+  /**
+   * Makes free space available again after {@link #fill}, by restoring the original size and
+   * deleting the filler file.
+   */
   void free() throws IOException {
     resize(bytes).assertSuccess();
     Files.deleteIfExists(fillerFile());

@@ -38,7 +38,9 @@ final class VipMonitor implements AutoCloseable {
                 changes.add(new Change(System.nanoTime(), balancer, !line.startsWith("Deleted"))));
   }
 
-  /** The balancers that gained the VIP after the given time, in order. */
+  /**
+   * Returns the balancers that gained the VIP after the given {@link System#nanoTime}, in order.
+   */
   List<Balancer> holdersSince(long nanos) {
     return changes.stream()
         .filter(change -> change.gained() && change.nanos() - nanos > 0)
@@ -46,13 +48,19 @@ final class VipMonitor implements AutoCloseable {
         .toList();
   }
 
-  /** Whether a balancer gained or lost the VIP within the margin before or after the given time. */
+  /**
+   * Returns whether a balancer gained or lost the VIP within the margin before or after the given
+   * {@link System#nanoTime}.
+   */
   boolean movedNear(long nanos, Duration margin) {
     return changes.stream()
         .anyMatch(change -> Math.abs(change.nanos() - nanos) <= margin.toNanos());
   }
 
-  /** The changes after the given time, such as {@code -lb1 at 0.1 s, +lb2 at 0.7 s}. */
+  /**
+   * Formats the VIP gains and losses after the given time, such as {@code -lb1 at 0.1 s, +lb2 at
+   * 0.7 s}.
+   */
   String describeSince(long nanos) {
     List<String> parts =
         changes.stream()

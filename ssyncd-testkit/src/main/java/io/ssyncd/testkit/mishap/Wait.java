@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * Polls a condition. A timeout returns false instead of throwing, because the drill reports the
+ * Polls a condition. A timeout returns false instead of throwing, because the test reports the
  * timeout and continues.
  */
 final class Wait {
@@ -18,7 +18,7 @@ final class Wait {
     boolean holds() throws IOException, InterruptedException;
   }
 
-  /** Returns whether the condition held before the limit. */
+  /** Polls until the condition is true. Returns false if the time limit expires first. */
   static boolean until(Duration limit, Condition condition)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
@@ -31,7 +31,7 @@ final class Wait {
     return true;
   }
 
-  /** The time since a reading of {@link System#nanoTime}. */
+  /** Returns the time that has elapsed since the given {@link System#nanoTime}. */
   static Duration since(long nanos) {
     return Duration.ofNanos(System.nanoTime() - nanos);
   }

@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.SortedMap;
 
 /**
- * Writes to the live dataset on the leader and takes a file system snapshot (a generation) after
- * each change.
+ * A test workload that edits the files of the replicated dataset on the leader, and takes a file
+ * system snapshot (a generation) after each change.
  */
 final class DatasetWorkload implements Workload {
   private final ReleaseTestbed testbed;
@@ -24,7 +24,10 @@ final class DatasetWorkload implements Workload {
     this.testbed = testbed;
   }
 
-  /** The {@link TreeListing} of each generation by its name, oldest first. */
+  /**
+   * Returns the expected {@link TreeListing} of each dataset snapshot, by snapshot name, oldest
+   * first.
+   */
   Map<String, SortedMap<String, String>> generations() {
     return Collections.unmodifiableMap(generations);
   }

@@ -35,7 +35,8 @@ final class EmbeddingPrograms {
   }
 
   /**
-   * Compiles the programs with each release and runs both builds with the new one.
+   * Compiles the sample programs against the old and the new release, and runs both builds with the
+   * new release.
    *
    * @param withPlugIn whether the old release supports plug-ins
    * @throws AssertionError with the output of the compiler or program that failed

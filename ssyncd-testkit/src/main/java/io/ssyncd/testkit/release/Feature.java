@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** What a {@link ReleaseTestbed} can replicate in addition to Pound sessions. */
+/** A kind of state that a {@link ReleaseTestbed} can replicate in addition to Pound sessions. */
 public enum Feature {
   RECENT("xt_recent tables", "ip", "iptables-legacy", "ip6tables-legacy"),
   NFT("nftables maps", "ip", "nft"),
@@ -26,7 +26,7 @@ public enum Feature {
     this.programs = List.of(programs);
   }
 
-  /** Why this machine cannot run the feature, or empty if it can. */
+  /** Returns why this machine cannot test the feature, or empty if it can. */
   public Optional<String> findMissingPrerequisite() {
     if (this != FILE_SET && !NetworkNamespace.isPermitted()) {
       return Optional.of("root is required");

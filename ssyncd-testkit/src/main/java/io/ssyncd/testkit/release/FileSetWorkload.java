@@ -11,7 +11,10 @@ import java.util.NavigableMap;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Publishes versions of the file set from the leader. */
+/**
+ * A test workload that edits a replicated directory (a file set) on the leader and publishes each
+ * edit as a new version.
+ */
 final class FileSetWorkload implements Workload {
   private final ReleaseTestbed testbed;
   private final NavigableMap<Long, SortedMap<String, String>> versions = new TreeMap<>();
@@ -20,7 +23,10 @@ final class FileSetWorkload implements Workload {
     this.testbed = testbed;
   }
 
-  /** The {@link TreeListing} of each version, by version number. */
+  /**
+   * Returns the expected {@link TreeListing} of each published version of the file set, by version
+   * number.
+   */
   SortedMap<Long, SortedMap<String, String>> versions() {
     return Collections.unmodifiableSortedMap(versions);
   }
@@ -32,7 +38,7 @@ final class FileSetWorkload implements Workload {
     publish(leader, request("files-write").put("note", "round " + round), tree);
   }
 
-  /** Rolls the set back to its first version, which creates a new version. */
+  /** Rolls the file set back to its first version. The rollback is published as a new version. */
   void restoreFirstVersion(DaemonMember leader) {
     long first = versions.firstKey();
     publish(

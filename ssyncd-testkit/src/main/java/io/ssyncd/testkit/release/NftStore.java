@@ -77,7 +77,10 @@ final class NftStore implements RecordStore {
     return line(item.path("scope").asText(), item.path("key").asText(), item.path("data").asText());
   }
 
-  /** Normalizes the key's address and the mark, because nft and ssyncd format them differently. */
+  /**
+   * Formats a map element as text. The key's address and the packet mark are normalised, because
+   * nft and ssyncd format them differently.
+   */
   private static String line(String map, String key, String mark) {
     String[] fields = key.split(" \\. ", -1);
     fields[0] = RecordStore.canonicalAddress(fields[0]);

@@ -8,7 +8,10 @@ import io.ssyncd.testkit.DaemonMember;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Adds records to the leader's Pound or kernel. */
+/**
+ * A test workload that adds sessions, xt_recent entries or nftables map elements on the leader, and
+ * verifies that all members have replicated them.
+ */
 final class RecordWorkload implements Workload {
   private final DaemonCluster cluster;
   private final RecordStore store;

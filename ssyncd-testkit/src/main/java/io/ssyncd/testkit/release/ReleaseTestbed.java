@@ -25,18 +25,22 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Three balancers with a Pound farm and the requested {@link Feature features}. Kernel features run
- * in one network namespace per balancer, and the dataset on one btrfs loop device per balancer.
+ * A cluster for release compatibility tests: three balancers with a Pound farm and the requested
+ * {@link Feature features}. Kernel features run in one network namespace per balancer, and the
+ * dataset on one btrfs loop device per balancer.
  *
- * <p>Recorded baselines contain the cluster name and the members' names and addresses, and refer to
- * this farm, file set and dataset. These must therefore stay as they are.
+ * <p>The data recorded from earlier releases contains the names of the cluster, members, farm, file
+ * set and dataset, and the members' addresses. These values must therefore never change.
  */
 public final class ReleaseTestbed implements AutoCloseable {
   public static final String FARM = "f1";
   public static final String FILE_SET = "web";
   public static final String DATASET = "www";
 
-  /** The TTL of sessions and map elements. It is long so that recorded ones do not expire. */
+  /**
+   * The TTL of sessions and nftables map elements. The TTL is long, so that records in the data
+   * saved from earlier releases have not expired when a later test loads them.
+   */
   static final Duration RECORD_LIFETIME = Duration.ofDays(50 * 365);
 
   private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
@@ -62,7 +66,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Creates balancers with all features and with the state that {@link #saveTo} wrote. Starts no
    * daemon and no Pound.
    *
-   * @param saved its contents are moved into the testbed
+   * @param saved the directory with the saved state, whose contents are moved into the testbed
    * @param settings lines for all configuration files, as for {@link ClusterSpec#addConfigLine}
    */
   public static ReleaseTestbed load(Path directory, Path saved, String... settings)
@@ -106,12 +110,13 @@ public final class ReleaseTestbed implements AutoCloseable {
             // The tests move leadership explicitly. The long timeout prevents spurious elections on
             // a busy machine.
             .electionTimeout(Duration.ofSeconds(5))
-            // The long deadline lets a new leader finish writing to its Pound and kernel before it
-            // starts to ingest.
+            // The long deadline lets a new leader finish writing the replicated records to its
+            // Pound and kernel before it starts to replicate local changes.
             .addConfigLine("promotion.deadline = 60 s")
             .addConfigLine("cluster.durability = fsync")
             .farm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
-    // File sets and datasets need TLS. Without them, the testbed covers the plain-text transport.
+    // File sets and datasets need TLS. Other tests leave TLS off, so that the plain-text transport
+    // is covered too.
     if (features.contains(Feature.FILE_SET) || features.contains(Feature.DATASET)) {
       spec.tls();
     }
@@ -142,7 +147,10 @@ public final class ReleaseTestbed implements AutoCloseable {
     return balancers.hosts();
   }
 
-  /** Each member has its own path, so the file set needs no mount namespace and no root. */
+  /**
+   * Configures the file set with a different directory on each member, so that no mount namespace
+   * and no root privileges are needed.
+   */
   private void setUpFileSet(ClusterSpec spec) throws IOException {
     String set = "files.sets." + FILE_SET;
     spec.addConfigLine(set + " { collect = by-hand, settle = 100 ms, keep = 100 }");
@@ -152,7 +160,10 @@ public final class ReleaseTestbed implements AutoCloseable {
     }
   }
 
-  /** Returns the hosts, changed so that their commands also enter the disks' mount namespaces. */
+  /**
+   * Creates a btrfs disk for each member and configures the dataset on it. Returns hosts whose
+   * commands run in the mount namespace of their disk.
+   */
   private List<Host> setUpDisks(
       ClusterSpec spec, List<Host> hosts, Function<String, DataHost> newDisk) {
     // Dataset snapshots are taken on request only, and all of them are kept.
@@ -194,12 +205,17 @@ public final class ReleaseTestbed implements AutoCloseable {
     return Objects.requireNonNull(cluster);
   }
 
-  /** One store for each kind of records in use. */
+  /**
+   * Returns one accessor for each kind of record that this testbed replicates: Pound sessions, and
+   * optionally xt_recent entries and nftables map elements.
+   */
   public List<RecordStore> stores() {
     return List.copyOf(stores);
   }
 
-  /** Transfers leadership to the member and waits until it ingests records. */
+  /**
+   * Transfers leadership to the member, and waits until the member replicates its local changes.
+   */
   void transferLeadershipTo(DaemonMember member) {
     cluster().awaitLeader();
     cluster()
@@ -209,12 +225,15 @@ public final class ReleaseTestbed implements AutoCloseable {
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
   }
 
-  /** The member's directory of the file set. */
+  /** Returns the directory in which the member keeps the replicated file set. */
   public Path fileSet(DaemonMember member) {
     return member.directory().resolve(FILE_SET);
   }
 
-  /** Waits until every member reports that this version is live on all members. */
+  /**
+   * Waits until every member reports that the given version of the file set is installed on all
+   * members.
+   */
   public void awaitFileVersion(long number) {
     for (DaemonMember member : cluster().members()) {
       cluster()
@@ -234,8 +253,8 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Returns the path through which this process can access the dataset while it is live on the
-   * member.
+   * Returns the path through which this process can access the member's writable copy of the
+   * dataset. Only the leader has that copy.
    */
   public Path dataset(DaemonMember member) {
     return disk(member).pathFromOutside(disk(member).mountPoint().resolve(DATASET));
@@ -259,7 +278,10 @@ public final class ReleaseTestbed implements AutoCloseable {
             });
   }
 
-  /** Waits until the dataset is live on the leader and all followers hold the generation. */
+  /**
+   * Waits until the dataset is writable on the leader and all followers have received the named
+   * dataset snapshot.
+   */
   public void awaitDatasetCopies(DaemonMember leader, String generation) {
     awaitDatasetLive(leader);
     for (DaemonMember member : cluster().members()) {
@@ -274,7 +296,10 @@ public final class ReleaseTestbed implements AutoCloseable {
     }
   }
 
-  /** The {@link TreeListing} of each of these generations that is on the member's disk. */
+  /**
+   * Returns the {@link TreeListing} of each named dataset snapshot that exists on the member's
+   * disk.
+   */
   public SortedMap<String, SortedMap<String, String>> generationsOnDisk(
       DaemonMember member, Set<String> names) {
     Path copies = disk(member).pathFromOutside(disk(member).mountPoint().resolve("copies"));

@@ -21,9 +21,9 @@ import java.util.Set;
  * Runs a release's daemons and records what they store, for {@code scripts/record-baseline}.
  *
  * <p>Every kind of state changes both before and after a Raft snapshot, so a later release must
- * read it from the snapshot and from log entries. The output is {@code stored.tgz}, with the
- * members' files and a saved table, and {@code expected.json}, with the contents that the release
- * reported.
+ * read the state from both the snapshot and log entries. The output is {@code stored.tgz}, with the
+ * members' files and a file from {@code ssyncdctl snapshot save}, and {@code expected.json}, with
+ * the contents that the release reported.
  */
 public final class StoredDataRecorder {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -51,8 +51,8 @@ public final class StoredDataRecorder {
   }
 
   /**
-   * Records the baseline of a release. The arguments are the directory of the distribution and the
-   * output directory.
+   * Records the data that a release stores, for later compatibility tests. The arguments are the
+   * directory of the distribution and the output directory.
    */
   public static void main(String[] args) throws IOException, InterruptedException {
     for (Feature feature : Feature.values()) {
@@ -97,12 +97,14 @@ public final class StoredDataRecorder {
     expected.set("fileTrees", JSON.valueToTree(fileSet.versions()));
     expected.set("generations", TestbedRequests.dataset(leader).path("generations"));
     expected.set("datasetTrees", JSON.valueToTree(dataset.generations()));
-    // Commits an entry and waits for all members, so that all logs hold the recorded state.
+    // The digest command commits a log entry and waits for all members, so that every member's log
+    // holds the recorded state.
     TestbedRequests.sendExpectingSuccess(leader, request("digest"));
     JsonNode status = cluster.awaitConvergence();
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));
-    // A graceful stop would hand over leadership and the dataset, and so change the state again.
+    // Kill the daemons, because a graceful stop would hand over leadership and the dataset, and so
+    // change the recorded state.
     cluster.killAll();
     return expected;
   }

@@ -11,7 +11,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 
-/** Control socket requests to a daemon that is known to be up. */
+/**
+ * Sends control socket requests to a daemon that must be running. A missing response throws an
+ * unchecked exception.
+ */
 public final class TestbedRequests {
   private TestbedRequests() {}
 
@@ -46,7 +49,7 @@ public final class TestbedRequests {
         .items();
   }
 
-  /** The versions of the testbed's file set, newest first. */
+  /** Returns the published versions of the testbed's file set, newest first. */
   public static JsonNode fileVersions(DaemonMember member) {
     return sendExpectingSuccess(
             member, request("files-history").put("set", ReleaseTestbed.FILE_SET))
@@ -54,7 +57,7 @@ public final class TestbedRequests {
         .path("versions");
   }
 
-  /** The status of the testbed's dataset, including its catalogue of generations. */
+  /** Returns the status of the testbed's dataset, including the list of its snapshots. */
   public static JsonNode dataset(DaemonMember member) {
     return send(member, request("data-status").put("set", ReleaseTestbed.DATASET))
         .result()

@@ -10,7 +10,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Random;
 
-/** The edits that the workloads make to a file set or a dataset. */
+/**
+ * Applies a reproducible set of file edits to a directory tree, to test the replication of file
+ * sets and datasets.
+ */
 final class TreeEdits {
   private static final List<String> MODES = List.of("rw-r--r--", "rw-------", "rwxr-x---");
 

@@ -24,11 +24,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A rolling upgrade of three members under client traffic, including a rollback of one member.
+ * Tests a rolling upgrade of three members under client traffic, including a rollback of one
+ * member.
  *
- * <p>In each mix of releases, a member of each release leads and changes every kind of replicated
- * state. State also changes while a member is down, so that the member has to catch up from the
- * other release. After each step all members must hold everything that was acknowledged.
+ * <p>For each mix of old and new members, one member of each release becomes the leader and changes
+ * every kind of replicated state. State also changes while a member is down, so that the member has
+ * to catch up from the other release. After each step, all members must hold every acknowledged
+ * change.
  */
 public final class UpgradeDrill implements AutoCloseable {
   /**
@@ -42,7 +44,7 @@ public final class UpgradeDrill implements AutoCloseable {
   /** The exit code of a JVM that received SIGTERM. */
   private static final int TERMINATED = 143;
 
-  /** The exit code of {@code digest} while a member is unreachable. */
+  /** The exit code of {@code ssyncdctl digest} while a member is unreachable. */
   private static final int INCOMPLETE = 75;
 
   private final Distribution old;
@@ -101,7 +103,10 @@ public final class UpgradeDrill implements AutoCloseable {
     System.exit(0);
   }
 
-  /** The first release is the only one that rejects the {@code nft} section as unknown. */
+  /**
+   * Returns whether the distribution is the first release, which is the only one that rejects the
+   * configuration section {@code nft} as unknown.
+   */
   private static boolean isFirstRelease(Distribution release, Path directory) throws IOException {
     Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
     ExternalCommand.Result check =
@@ -135,7 +140,8 @@ public final class UpgradeDrill implements AutoCloseable {
     DaemonMember leader = cluster.awaitLeader();
     leadAndVerify(leader);
     leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
-    // Pound's timestamps are whole seconds, and later sessions must count as used after the save.
+    // Wait for the next second, because Pound's timestamps have a resolution of one second and
+    // later sessions must be newer than the saved snapshot.
     long savedSecond = Instant.now().getEpochSecond();
     cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
 
@@ -156,7 +162,10 @@ public final class UpgradeDrill implements AutoCloseable {
     installed.put(member, distribution);
   }
 
-  /** Restarts a member with another release, then lets one member of each release lead. */
+  /**
+   * Restarts a member with another release, then makes one member of each running release the
+   * leader and verifies the cluster.
+   */
   private void restartWithRelease(DaemonMember member, Distribution release) {
     clients.start();
     int exit = member.stop();
@@ -176,7 +185,10 @@ public final class UpgradeDrill implements AutoCloseable {
         .ifPresent(this::leadAndVerify);
   }
 
-  /** Makes the member the leader, changes all state there, and verifies all members. */
+  /**
+   * Makes the member the leader, changes every kind of replicated state on it, and verifies that
+   * all members have the changes.
+   */
   private void leadAndVerify(DaemonMember leader) {
     testbed.transferLeadershipTo(leader);
     sessions.watch(cluster);

@@ -103,7 +103,8 @@ public final class TestSummary {
         default -> {}
       }
     }
-    // After a retry, the time of the suite covers only the tests that ran again.
+    // After a retry, Surefire's suite time covers only the tests that ran again, so use the sum of
+    // the test times if that is larger.
     double seconds = retried ? Math.max(suiteSeconds, testSeconds) : suiteSeconds;
     classes.add(new ClassTime(module, suite, seconds));
   }

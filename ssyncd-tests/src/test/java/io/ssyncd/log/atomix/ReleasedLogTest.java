@@ -36,9 +36,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Decodes the snapshots, logs and saved tables that each release stored, without starting daemons.
- * The digest covers all records, the file set's versions and the dataset's catalogue. {@code
- * ReleasedClusterTest} starts daemons on the same data.
+ * Decodes the snapshots, logs and exported snapshot files that each release stored, without
+ * starting daemons. The state digest covers all records, the file set's versions and the dataset's
+ * catalogue. {@code ReleasedClusterTest} starts daemons on the same data.
  */
 class ReleasedLogTest {
   private static final Map<String, ReleasedDataArchive> RELEASES = new HashMap<>();
@@ -66,7 +66,8 @@ class ReleasedLogTest {
 
       log.readSnapshot(table);
       assertThat(table.counts()).as("records in the snapshot of %s", member).isNotEmpty();
-      // Not necessarily the last digest: members that stopped later elected another leader.
+      // The expected digest may not be the last one, because the members that stopped later elected
+      // another leader.
       assertThat(log.replay(table))
           .as("digests while replaying the log of %s", member)
           .contains(expected.required("digest").asText());
@@ -91,7 +92,8 @@ class ReleasedLogTest {
   }
 
   /**
-   * This baseline has no list of records. The reader verifies the digest that the file contains.
+   * No record list was saved for the first release, so this test checks counts. The reader verifies
+   * the digest stored in the file.
    */
   @Test
   void savedTableOfTheFirstReleaseIsReadCompletely() throws IOException {
@@ -128,7 +130,10 @@ class ReleasedLogTest {
         "test");
   }
 
-  /** The services hold no sets on this host, so they apply entries without touching any disk. */
+  /**
+   * Creates an empty state machine. Its file set and dataset services have no sets configured, so
+   * applying entries touches no disk.
+   */
   private static SessionTable emptyTable(Settings settings) {
     ClusterService files = FileSetServiceFactory.create(settings, List.of());
     ClusterService data =
@@ -142,7 +147,10 @@ class ReleasedLogTest {
     return table;
   }
 
-  /** A link that offers only the table, from which the catalogue takes the current epoch. */
+  /**
+   * Returns a stub link that provides only the replicated state, from which the dataset catalogue
+   * reads the current epoch.
+   */
   private static ClusterLink linkTo(SessionTable table) {
     return (ClusterLink)
         Proxy.newProxyInstance(
@@ -154,7 +162,7 @@ class ReleasedLogTest {
             });
   }
 
-  /** The record counts in the format of {@code status}. */
+  /** Returns the record counts in the JSON format of {@code ssyncdctl status}. */
   private static JsonNode counts(SessionTable table) {
     ObjectNode counts = JsonNodeFactory.instance.objectNode();
     table

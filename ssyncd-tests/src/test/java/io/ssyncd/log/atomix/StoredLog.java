@@ -23,7 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Loads a member's snapshot and log into a table, without starting Raft. */
+/** Loads a member's snapshot and Raft log into a {@link SessionTable} without starting Raft. */
 record StoredLog(LogConfig config) {
   /** The magic number that starts ssyncd's frame inside an Atomix snapshot. */
   private static final int FRAME_MAGIC = 0x73737964;
@@ -47,7 +47,10 @@ record StoredLog(LogConfig config) {
     table.readSnapshot(in);
   }
 
-  /** Applies the entries after the table's index, and returns the table's digest after each. */
+  /**
+   * Applies the log entries after the state's applied index, and returns the state digest after
+   * each entry.
+   */
   List<String> replay(SessionTable table) {
     List<String> digests = new ArrayList<>();
     try (RaftLog log =

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Nonsense from a Pound, in a pound.cfg, in a kernel table: named, survived, nothing lost. */
+/**
+ * Checks that the daemon reports malformed input from Pound, pound.cfg or an xt_recent table, keeps
+ * running and loses no sessions.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class BadInputTest {
@@ -104,7 +107,10 @@ class BadInputTest {
     }
   }
 
-  /** It was said every other second, by the writing and by the connecting side. */
+  /**
+   * Regression test: both the writing code and the connecting code logged the failure every two
+   * seconds.
+   */
   @Test
   void doesNotLogEveryRetryAgainstABrokenPound() throws IOException {
     long before = linesAbout("http odd could not be written");

@@ -22,7 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code ssyncd --check} and the start, in a network namespace with a hosts file of its own. */
+/**
+ * Tests {@code ssyncd --check} and daemon startup in a network namespace with its own hosts file.
+ */
 @Tag("long")
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
 class CheckCommandTest {
@@ -74,7 +76,10 @@ class CheckCommandTest {
         "SSYNCD_JAVA_OPTS=-Djdk.net.hosts.file=" + hosts);
   }
 
-  /** Every case is a warning, so the exit code must be 0. */
+  /**
+   * Runs {@code ssyncd --check} and asserts exit code 0, because all problems in these tests are
+   * only warnings.
+   */
   private ExternalCommand.Result check(String... wrapper) {
     List<String> command = new ArrayList<>(inHost());
     command.addAll(List.of(wrapper));
@@ -109,7 +114,8 @@ class CheckCommandTest {
 
   @Test
   void finishesWithoutPrivilegesWhileTheResolverHangs() {
-    // Opening a FIFO blocks until there is a writer, and there never is one.
+    // Opening a FIFO blocks until there is a writer, so using one as the hosts file makes name
+    // resolution hang.
     ExternalCommand.run(List.of("mkfifo", hosts.toString())).assertSuccess();
 
     ExternalCommand.Result result = check("setpriv", "--bounding-set", "-net_admin");

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The JSON that scripts rely on: every key of version 1, with its type. */
+/** Checks the keys and types in version 1 of the JSON output, on which scripts rely. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ContractTest {
@@ -105,7 +105,7 @@ class ContractTest {
     }
   }
 
-  /** By which keepalived, too, knows whether it runs. */
+  /** keepalived uses the process name to detect whether the daemon is running. */
   @Test
   void daemonProcessIsNamedSsyncd() throws IOException {
     Path comm = Path.of("/proc", Long.toString(leader.daemon().pid()), "comm");

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code ssyncdctl digest}: equal tables, a member that is away, no majority. */
+/**
+ * Tests {@code ssyncdctl digest} with equal replicas, with an unreachable member, and without a
+ * quorum.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 class DigestTest {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -43,7 +46,8 @@ class DigestTest {
       assertThat(report.path("scopes").path(0).findValuesAsText("records"))
           .containsExactly("100", "100", "100");
 
-      // A member that was killed and comes back compares itself again.
+      // A killed member is reported as unreachable, and takes part in the comparison again after
+      // its restart.
       other.kill();
       cluster.awaitThat(
           "the dead one is named", () -> follower.runCtl("digest").out().contains("unreachable"));

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Programs that hear of each step of a promotion, and of a majority that is lost. */
+/** Checks that hooks run for each step of a promotion and on loss of quorum. */
 @ExtendWith(ShowsLogsOnFailure.class)
 class HookTest {
   private static final List<String> PROMOTION =
@@ -31,7 +31,7 @@ class HookTest {
     return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
-  /** Events that the hook of a member heard of, in order. */
+  /** Returns the events for which a member ran its hook, in order. */
   private List<String> hookEvents(DaemonMember member) {
     try {
       Path file = dir.resolve(member.name() + ".heard");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A balancer is worked on while its daemon goes on replicating. */
+/** Tests maintenance mode, in which a member keeps replicating but does not become leader. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class MaintenanceTest {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code ssyncdctl diff}, with a member whose table differs. */
+/** Tests {@code ssyncdctl diff} with a member whose replica has diverged. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class MemberDiffTest {
@@ -27,7 +27,10 @@ class MemberDiffTest {
 
   @TempDir Path dir;
 
-  /** Ours in the place of the daemon's own, whose name becomes an argument. */
+  /**
+   * Returns JVM options that run {@link DivergingStateDaemon}. The name of the real main class then
+   * becomes an ordinary argument.
+   */
   private static String divergingDaemonJavaOptions() throws Exception {
     Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
     Path tests =

@@ -29,8 +29,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * docs/reference/metrics.md has the metrics that there are, and alerts and the dashboard use no
- * others.
+ * Checks that docs/reference/metrics.md lists exactly the existing metrics, and that the alerts and
+ * dashboard use no others.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 class MetricsPageTest {
@@ -63,7 +63,10 @@ class MetricsPageTest {
     assertThat(documentedMetrics()).containsAll(used);
   }
 
-  /** Most are told only where there is something to tell, so a daemon cannot be asked for all. */
+  /**
+   * Searches the source code, because a running daemon exports most metrics only when it has a
+   * value for them.
+   */
   @Test
   void everyDocumentedMetricExistsInTheSources() throws IOException {
     StringBuilder sources = new StringBuilder();

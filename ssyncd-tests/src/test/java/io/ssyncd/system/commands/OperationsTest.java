@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * docs/operations/maintenance.md, word for word and from its beginning to its end: each command is
- * run on its host, and no session is lost on the way.
+ * Runs every command of the maintenance and membership runbooks in order on the stated host, and
+ * checks that no session is lost.
  */
 @Tag("long")
 @Timeout(600)
@@ -69,7 +69,8 @@ class OperationsTest {
       ExternalCommand.run(dir, words).assertSuccess();
     } else if (program.equals("systemctl")) {
       assertThat(words).containsExactly("start", "ssyncd");
-      // The tool has seen the old one end; its parent, this process, buries it a moment later.
+      // ssyncdctl has seen the previous daemon exit, but this JVM, its parent, may not have reaped
+      // the process yet.
       cluster.awaitThat("the old one is gone", () -> !cluster.member(line.host()).isAlive());
       cluster.start(line.host());
     } else {
@@ -90,7 +91,10 @@ class OperationsTest {
     return cluster.member(member).address();
   }
 
-  /** What status says is for people to read: here it need not be that all is well. */
+  /**
+   * Accepts exit code 0, and also 1 (degraded) for {@code status}, because the cluster may be
+   * degraded during a procedure.
+   */
   private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
     return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
   }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What operators and their scripts do with {@code ssyncdctl}. */
+/** Tests the everyday {@code ssyncdctl} commands against a running cluster. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class OperatorTest {

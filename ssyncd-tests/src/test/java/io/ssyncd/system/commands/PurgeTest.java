@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What was purged is in no file of any member: their bytes are looked through. */
+/** Searches every member's data directory to check that a purged session key remains in no file. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class PurgeTest {
@@ -83,7 +83,8 @@ class PurgeTest {
     assertThat(leader.runCtl("show", "http").assertSuccess().out())
         .contains("bob-0")
         .doesNotContain(KEY);
-    // The Pounds keep the session, and the restarted daemons know only the purge's snapshot.
+    // The Pounds still hold the purged session, and the restarted daemons have only the snapshot
+    // taken by the purge.
     restartDaemons();
     int sessions = 50;
     for (DaemonMember next : List.of(away, leader)) {
@@ -98,7 +99,8 @@ class PurgeTest {
     cluster.awaitSessions("f1", ++sessions);
 
     leader.runCtl("clear", "http", "--yes").assertSuccess();
-    // A purge that finds nothing still replaces the log that held the clear with a snapshot.
+    // A purge without matches still takes a snapshot, which replaces the log segment that contains
+    // the clear command.
     leader.runCtl("purge", "--key", "nobody").assertSuccess();
     restartDaemons();
     cluster.awaitLeader().pound("f1").generateTraffic("carol-", 1);
@@ -124,7 +126,8 @@ class PurgeTest {
     try (Stream<Path> files = Files.walk(member.dataDirectory())) {
       return files.filter(Files::isRegularFile).filter(file -> fileContains(file, text)).toList();
     } catch (UncheckedIOException | IOException e) {
-      // Files come and go; one that was not looked through may hold it.
+      // A file was deleted during the scan. Report a match, because the files not yet scanned may
+      // contain the text.
       return List.of(member.dataDirectory());
     }
   }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A changed configuration file is taken by daemons that run, and costs no session. */
+/** Checks that running daemons reload a changed configuration file without losing sessions. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class ReloadTest {
@@ -33,7 +33,8 @@ class ReloadTest {
         ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).farm("f2", Farms.ONE_SERVICE);
     try (DaemonCluster cluster = spec.build()) {
       for (DaemonMember each : cluster.members()) {
-        each.reconfigure(FARM_2, "#" + FARM_2); // for now
+        // Farm f2 stays commented out until the reload below.
+        each.reconfigure(FARM_2, "#" + FARM_2);
       }
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", 50);

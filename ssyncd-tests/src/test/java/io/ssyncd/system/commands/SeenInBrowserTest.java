@@ -35,7 +35,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The status page of real daemons in a real browser; pictures are left in {@code
+ * Tests the status page of real daemons in a real browser, and saves screenshots in {@code
  * target/status-page}. To retake the manual's screenshots, run this as root in the top directory:
  *
  * <pre>
@@ -47,7 +47,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class SeenInBrowserTest {
-  /** A farm may be called so: it is a file's name. */
+  /** A farm name that attempts HTML injection. Any valid file name can be a farm name. */
   private static final String FARM = "<img src=x onerror=a()>";
 
   private static final String FARM_AS_TEXT = "&lt;img src=x onerror=a()&gt;";
@@ -58,7 +58,7 @@ class SeenInBrowserTest {
   private static final int TAB = 9;
   private static final Path PICTURES = Path.of("target", "status-page");
 
-  /** Names the directory that receives the manual's screenshots. */
+  /** The environment variable that names the output directory for the manual's screenshots. */
   private static final String SCREENSHOTS = "SSYNCD_SCREENSHOTS";
 
   @TempDir Path dir;
@@ -88,7 +88,8 @@ class SeenInBrowserTest {
               + pageContainsScript("300")
               + " && "
               + pageContainsScript(ALL_THE_SAME));
-      browser.await("document.querySelector('tbody button') !== null"); // services come with curves
+      // The buttons that expand a farm's services appear only after the chart data has loaded.
+      browser.await("document.querySelector('tbody button') !== null");
       assertThat(takeScreenshotsAndReadPage(browser, "healthy"))
           .contains(leader.name() + " is the leader. " + ALL_THE_SAME, FARM_AS_TEXT)
           .doesNotContain("<img", "secret-");
@@ -160,7 +161,7 @@ class SeenInBrowserTest {
 
         Files.writeString(
             network.of(leader).recentTablesDirectory().resolve(VipCluster.TABLE), "+203.0.113.1");
-        // The manual's chart needs more samples than the assertions do.
+        // The screenshot for the manual needs more chart samples than the assertions do.
         int rounds = manual == null ? 1 : 4;
         for (int round = 1; round <= rounds; round++) {
           leader.pound(VipCluster.FARM).generateTraffic("secret-" + round + "-", SESSIONS);
@@ -210,7 +211,7 @@ class SeenInBrowserTest {
     balancer.run("nft", "add element", MAP, elements);
   }
 
-  /** Waits until both the summary and the last point of the chart show a count. */
+  /** Waits until both the summary and the last point of the chart show the given record count. */
   private static void awaitRecords(Browser browser, int count) {
     browser.await(summary("Records") + " === count(" + count + ")");
     browser.await(
@@ -219,14 +220,14 @@ class SeenInBrowserTest {
             + "))");
   }
 
-  /** Returns a script that reads the large text under a heading of the summary. */
+  /** Returns JavaScript that reads the value under a heading of the page's summary. */
   private static String summary(String heading) {
     return "[...document.querySelectorAll('dt')].find(each => each.textContent === '"
         + heading
         + "')?.nextSibling.firstChild.textContent";
   }
 
-  /** Returns a member's cells by their column headings. */
+  /** Returns a member's row of the members table as a map from column heading to cell text. */
   private static Map<String, String> row(Browser browser, DaemonMember member) {
     JsonNode rows =
         browser.evaluate(
@@ -242,7 +243,10 @@ class SeenInBrowserTest {
     return cells;
   }
 
-  /** Returns the page's height down to the gap after the section that contains an element. */
+  /**
+   * Returns the page height in pixels down to just below the section that contains the given
+   * element.
+   */
   private static int bottomOf(Browser browser, String id) {
     return browser
         .evaluate(
@@ -303,7 +307,10 @@ class SeenInBrowserTest {
     }
   }
 
-  /** What a part of the page says if the daemon has told something else. */
+  /**
+   * Runs a script that alters the status data, renders the page again, and returns the text of the
+   * given element.
+   */
   private static String textAfterScript(Browser browser, String script, String part) {
     return browser
         .evaluate(script + "; show(); document.getElementById('" + part + "').textContent")
@@ -322,7 +329,10 @@ class SeenInBrowserTest {
     assertThat(reached).hasSize(controls).contains("Last day", "metrics", "http " + FARM);
   }
 
-  /** With its Pound, which might stay deaf otherwise. */
+  /**
+   * Kills the daemon and its Pound, because Pound may stop sending session events permanently after
+   * a failed send.
+   */
   private static void kill(DaemonMember member) {
     member.kill();
     member.pound(FARM).kill();

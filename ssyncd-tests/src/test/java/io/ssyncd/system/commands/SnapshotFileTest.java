@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code ssyncdctl snapshot}: saved, refused where it must be, restored on all members. */
+/**
+ * Tests saving a snapshot file, rejecting invalid files, and restoring a snapshot on all members
+ * with {@code ssyncdctl snapshot}.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class SnapshotFileTest {

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The operator's tool asked for everything it knows, of real daemons. */
+/** Runs the ssyncdctl commands against real daemons and checks their text and JSON output. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("long")
@@ -72,7 +72,7 @@ class ToolTest {
         () -> leader.status().orElseThrow().at("/sessions/recent/T1").asInt() == 2);
   }
 
-  /** Its service knows its clients by their passwords. */
+  /** Returns a farm with HTTP basic authentication sessions, whose keys contain passwords. */
   private static Farm basicAuthFarm() throws PoundCfgException {
     Farm.Listener listener = Farm.ofSpec("basic", Farms.ONE_SERVICE).listeners().get(0);
     Farm.Service service = listener.services().get(0);
@@ -101,7 +101,7 @@ class ToolTest {
     return JSON.readTree(answer.out());
   }
 
-  /** Runs a verb and holds its document against the manual. */
+  /** Runs a command and validates its JSON output against the given section of the manual. */
   private static JsonNode runAndCheckSchema(String section, int exit, String... verb)
       throws IOException {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
@@ -245,7 +245,8 @@ class ToolTest {
   void watchStreamsOnlyChangesMatchingTheFilters() throws Exception {
     try (WatchProcess puts = new WatchProcess("--op", "put", "--scope", "f1", "--count", "2");
         WatchProcess secrets = new WatchProcess("-o", "json", "--scope", "basic", "--count", "1")) {
-      // Both are heard of once they have begun: what is put again and again is seen in the end.
+      // A watch sees only changes made after it has started, so keep adding sessions until both
+      // watches exit.
       cluster.awaitThat(
           "two watches saw what they wait for",
           () -> {
@@ -267,7 +268,7 @@ class ToolTest {
     assertThat(follower.runCtl("watch", "--op", "vanish").exit()).isEqualTo(64);
   }
 
-  /** A {@code watch} in a process of its own. */
+  /** Runs {@code ssyncdctl watch} in a separate process. */
   private static final class WatchProcess implements AutoCloseable {
     private final Process process;
 

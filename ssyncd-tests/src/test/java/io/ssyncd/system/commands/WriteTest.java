@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code write} reports, and what it exits with. */
+/** Tests the report and exit code of {@code ssyncdctl write}. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class WriteTest {
@@ -47,7 +47,10 @@ class WriteTest {
     }
   }
 
-  /** The follower's pound.cfg has a service less, a disabled backend, and a moved one. */
+  /**
+   * The follower's pound.cfg lacks one service, disables one backend, and has a different address
+   * for another backend.
+   */
   @Test
   void writeReportsRejectedSessionsAndWritesTheRestWithoutCrashingPound() throws Exception {
     cluster =
@@ -115,7 +118,7 @@ class WriteTest {
                 List.of(listener.services().get(0), replaced))));
   }
 
-  /** The names that the report gives. */
+  /** Returns the hashed key names of the example sessions in a write report. */
   private static Set<String> namesIn(JsonNode scope) {
     return StreamSupport.stream(scope.path("examples").spliterator(), false)
         .map(JsonNode::asText)
@@ -123,7 +126,7 @@ class WriteTest {
         .collect(Collectors.toSet());
   }
 
-  /** The names by which the daemon calls these keys: {@code show} tells those who may see them. */
+  /** Returns the hashed names of the given session keys, as listed by {@code show --reveal}. */
   private static Set<String> names(DaemonMember member, List<String> keys) throws Exception {
     JsonNode shown =
         JSON.readTree(
@@ -134,7 +137,10 @@ class WriteTest {
         .collect(Collectors.toSet());
   }
 
-  /** It has read no snapshot, and nobody tells it how much of its log was committed. */
+  /**
+   * The restarted member has no snapshot, and without a leader it cannot learn how much of its log
+   * is committed.
+   */
   @Test
   void writeLastKnownFailsAfterRestartWithoutQuorumOrSnapshot() throws Exception {
     cluster =

@@ -4,7 +4,7 @@ import io.ssyncd.testkit.DataHost;
 import java.nio.file.Path;
 import java.util.Set;
 
-/** The set is a subvolume. */
+/** A btrfs test file system on which the dataset is a subvolume. */
 final class BtrfsDisk extends DatasetTestDisk {
   private final Path copies;
 

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** With btrfs of the running kernel. */
+/** Runs the dataset fault scenarios on the running kernel's btrfs. */
 class DataBtrfsTest extends DatasetFaultScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {
@@ -67,7 +67,10 @@ class DataBtrfsTest extends DatasetFaultScenarios {
     data.awaitAllWritesReplicated();
   }
 
-  /** Only the first leader's snapshots have the flag, which makes its incremental receives fail. */
+  /**
+   * Only the first leader's snapshots have the append-only flag, which makes incremental receives
+   * fail on that member.
+   */
   @Test
   void appendOnlyFileDoesNotBlockReplicationToTheFormerLeader() throws IOException {
     DaemonMember first = data.awaitServing();
@@ -98,7 +101,10 @@ class DataBtrfsTest extends DatasetFaultScenarios {
     }
   }
 
-  /** The log has it as current, and the set does not change. */
+  /**
+   * The Raft log still lists the replica as up to date, and the dataset does not change during this
+   * test.
+   */
   @Test
   void replicaOnMissingDiskIsReportedWithoutAge() {
     DaemonMember live = data.awaitServing();

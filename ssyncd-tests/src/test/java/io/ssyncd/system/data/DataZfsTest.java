@@ -3,7 +3,7 @@ package io.ssyncd.system.data;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-/** With ZFS in user space. */
+/** Runs the dataset fault scenarios on a user-space ZFS. */
 @Tag("share-6")
 class DataZfsTest extends DatasetFaultScenarios {
   @Override

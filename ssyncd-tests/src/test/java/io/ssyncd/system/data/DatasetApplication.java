@@ -30,7 +30,10 @@ import java.util.stream.Stream;
  * daemon was killed. Thread-safe; one write is in progress at a time.
  */
 final class DatasetApplication implements AutoCloseable {
-  /** More than {@code data/tool} lets through before it blocks a stream. */
+  /**
+   * A write size that exceeds the amount that the {@code data/tool} wrapper script passes before it
+   * blocks a send or receive stream.
+   */
   static final int LARGE_BYTES = 250_000;
 
   private static final int ROUNDS_PER_DIRECTORY = 4;
@@ -44,11 +47,11 @@ final class DatasetApplication implements AutoCloseable {
   private int sequence;
 
   private interface FileAction {
-    /** Returns whether it changed the dataset. */
+    /** Runs the action and returns whether it changed the dataset. */
     boolean run() throws IOException;
   }
 
-  /** A file that stays open whatever the hooks say. */
+  /** A file that stays open even after the hooks have stopped the application. */
   final class OpenFile implements AutoCloseable {
     private final DaemonMember member;
     private final String path;
@@ -58,7 +61,8 @@ final class DatasetApplication implements AutoCloseable {
       this.member = member;
       this.path = path;
       Path file = testbed.live(member).resolve(path);
-      // Not createDirectories, which would also create a missing live directory.
+      // Avoids createDirectories, which would also create the dataset's live directory if it is
+      // missing.
       if (!Files.exists(file.getParent())) {
         Files.createDirectory(file.getParent());
       }
@@ -70,7 +74,7 @@ final class DatasetApplication implements AutoCloseable {
       synchronized (DatasetApplication.this) {
         String line = "write %d of round %d on %s".formatted(++sequence, round, member.name());
         Write write = new Write(path, line + ".".repeat(padding));
-        // The leading newline ends a line that a snapshot has cut short.
+        // The leading newline terminates any previous line that a snapshot captured only partly.
         ByteBuffer bytes = StandardCharsets.ISO_8859_1.encode("\n" + write.line() + "\n");
         while (bytes.hasRemaining()) {
           channel.write(bytes);
@@ -91,7 +95,10 @@ final class DatasetApplication implements AutoCloseable {
     this.ledger = ledger;
   }
 
-  /** Moves on to the directory of this round and deletes an old one, which bounds the dataset. */
+  /**
+   * Switches to the directory for the given round and deletes an old directory, to limit the size
+   * of the dataset.
+   */
   void beginRound(int number) {
     synchronized (this) {
       round = number;
@@ -108,7 +115,7 @@ final class DatasetApplication implements AutoCloseable {
                 }));
   }
 
-  /** Writes once, wherever the dataset is served. */
+  /** Performs one write on the member where the dataset is live. */
   void write() {
     onLeader(leader -> ifRunning(leader, () -> writeOnce(leader, 0)));
   }
@@ -117,7 +124,10 @@ final class DatasetApplication implements AutoCloseable {
     onLeader(leader -> ifRunning(leader, () -> writeOnce(leader, LARGE_BYTES)));
   }
 
-  /** Writes although the hooks may have said to stop. Returns false without a live directory. */
+  /**
+   * Writes even if the hooks have stopped the application. Returns false if the member has no live
+   * directory.
+   */
   synchronized boolean writeIgnoringHooks(DaemonMember member, int padding) throws IOException {
     try {
       return writeOnce(member, padding);
@@ -126,7 +136,10 @@ final class DatasetApplication implements AutoCloseable {
     }
   }
 
-  /** Opens a log. Returns empty if the member has no live directory. */
+  /**
+   * Opens one of the application's log files for appending. Returns empty if the member has no live
+   * directory.
+   */
   synchronized Optional<OpenFile> open(DaemonMember member) throws IOException {
     try {
       return Optional.of(new OpenFile(member, directory() + "/log-0"));
@@ -161,7 +174,10 @@ final class DatasetApplication implements AutoCloseable {
     testbed.cluster().await("the application writes", () -> testbed.serving().filter(action));
   }
 
-  /** The other half of this protocol is in {@code data/application-hook}. */
+  /**
+   * Runs the action unless the hooks have stopped the application. The marker files "writing" and
+   * "running" synchronize with the {@code data/application-hook} script.
+   */
   private synchronized boolean ifRunning(DaemonMember member, FileAction action) {
     Path writing = testbed.file(member, "writing");
     try {

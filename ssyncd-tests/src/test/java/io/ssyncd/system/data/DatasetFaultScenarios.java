@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Copies follow, whatever dies or is full. They run apart from other tests: see pom.xml. */
+/**
+ * Checks that dataset replicas catch up after daemons are killed or disks fill up. These tests run
+ * separately from the others; see pom.xml.
+ */
 @Tag("datasets")
 abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   @Test
@@ -71,7 +74,8 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     data.awaitAllWritesReplicated();
     assertThat(DatasetTestCluster.pulledBytes(old))
         .isBetween((long) LARGE, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
-    // A snapshot that the kill left uncommitted is set aside, be it the same as the one before.
+    // A snapshot left uncommitted by the kill becomes a preserved copy, even if it equals the
+    // previous snapshot.
     assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
   }
 
@@ -101,7 +105,10 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     data.awaitAllWritesReplicated();
   }
 
-  /** Again if it had just stepped down. */
+  /**
+   * Kills the member on which the dataset is live. Restarts it and retries if it had just stepped
+   * down.
+   */
   private DaemonMember killServingMember() throws IOException {
     while (true) {
       DaemonMember live = data.awaitServing();
@@ -126,7 +133,8 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     JsonNode copy = DatasetTestCluster.copy(DatasetTestCluster.status(full), full);
     assertThat(copy.path("state").asText()).isEqualTo("behind");
 
-    // ZFS needs room for a look at the copy, and the daemon is not to use that yet.
+    // ZFS needs free space to read the replica, so suspend the daemon to keep it from using the
+    // freed space first.
     full.suspend();
     disk.sh(": >ballast; sync ballast; rm ballast").assertSuccess();
     disk.reclaimFreeSpace();

@@ -19,7 +19,10 @@ import java.util.function.Consumer;
 
 /** The faults and operator actions of {@link RandomDatasetFaultsTest}. */
 final class DatasetFaults {
-  /** What can happen in a round. Kinds that restart a daemon are rarer because they cost more. */
+  /**
+   * The faults that a round can inject. Faults that restart a daemon have lower weights because
+   * they take longer.
+   */
   enum Kind {
     SNAPSHOTS(4, true),
     SWITCH(10, true),
@@ -39,7 +42,10 @@ final class DatasetFaults {
     private static final List<Kind> WEIGHTED =
         Arrays.stream(values()).flatMap(k -> Collections.nCopies(k.weight, k).stream()).toList();
 
-    /** Whether the manual promises that every write stays live. */
+    /**
+     * Whether this is a planned operation, after which the manual guarantees that the live dataset
+     * contains every write.
+     */
     final boolean planned;
 
     private final int weight;
@@ -202,7 +208,10 @@ final class DatasetFaults {
     }
   }
 
-  /** Blocks a btrfs command, then kills or isolates its member or the peer of that member. */
+  /**
+   * Blocks a btrfs command, then kills or isolates either the member that runs it or that member's
+   * peer.
+   */
   private void interrupt(DaemonMember leader, DaemonMember standby, Kind kind)
       throws IOException, InterruptedException {
     boolean handover = kind != Kind.KILL_IN_PULL;
@@ -226,14 +235,17 @@ final class DatasetFaults {
     continueWithout(victim, random.nextBoolean() || kind == Kind.SPLIT_IN_HANDOVER);
   }
 
-  /** Isolates the leader, then kills its successor while that goes live. */
+  /**
+   * Isolates the leader, then kills its successor while the successor is making the dataset live.
+   */
   private void interruptFailover(DaemonMember leader) throws IOException, InterruptedException {
     String moment = pick(List.of("BEFORE", "AFTER"));
     testbed.setTrap(
         moment + " " + testbed.disk(leader).commandPattern(DatasetTestDisk.Step.GO_LIVE));
     isolate(leader);
     maybeWriteOn(leader);
-    // A leader that had just handed over causes no failover, and the trap is missed.
+    // If the leader had just handed over, isolating it causes no failover and no command is
+    // blocked.
     Optional<DaemonMember> blocked = testbed.awaitTrap(() -> testbed.serving().isPresent());
     noteTrap(blocked, moment, DatasetTestDisk.Step.GO_LIVE);
     blocked.ifPresent(this::kill);
@@ -261,8 +273,9 @@ final class DatasetFaults {
   }
 
   /**
-   * The application writes and sets the trap while its stop hook runs. So the trap catches the last
-   * generation of the old leader, and not the one that a switch replicates beforehand.
+   * Starts a handover and blocks one of its file system commands. The trap is set while the stop
+   * hook runs, so that it blocks the old leader's final snapshot rather than the one replicated
+   * before the handover.
    */
   private Optional<DaemonMember> blockHandover(
       String trap, DaemonMember leader, DaemonMember standby) throws IOException {
@@ -284,7 +297,10 @@ final class DatasetFaults {
     return testbed.awaitTrap(switched::isDone);
   }
 
-  /** Writes on the lost member and, after a failover, on the leader of the other two. */
+  /**
+   * Randomly writes on the killed or isolated member and, if {@code awaitFailover} is set, on the
+   * new leader.
+   */
   private void continueWithout(DaemonMember lost, boolean awaitFailover) throws IOException {
     maybeWriteOn(lost);
     if (awaitFailover) {

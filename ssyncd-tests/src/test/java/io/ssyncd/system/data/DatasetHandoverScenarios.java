@@ -18,7 +18,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What operators do, and leaders that are to hand a set on. */
+/** Tests the dataset commands and planned leadership handovers. */
 abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Test
   void snapshotOfUnchangedDatasetCreatesNoGeneration() {
@@ -72,7 +72,10 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     handOver(DaemonMember::stop);
   }
 
-  /** The program writes once more while the hook stops it. */
+  /**
+   * Performs a handover and asserts that no write is lost, including a final write that the
+   * application makes while the hook stops it.
+   */
   private void handOver(Consumer<DaemonMember> how) throws IOException {
     String last = newFile();
     Files.writeString(data.flagFile("last-words"), last);
@@ -134,7 +137,10 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
   }
 
-  /** A switch would be refused: so the live member dies. Returns the third, in maintenance. */
+  /**
+   * Kills the serving member to make {@code successor} the leader, because a switch would be
+   * refused. Returns the third member, which is left in maintenance mode.
+   */
   private DaemonMember forceFailoverTo(DaemonMember successor) throws IOException {
     DaemonMember live = data.awaitServing();
     DaemonMember third =

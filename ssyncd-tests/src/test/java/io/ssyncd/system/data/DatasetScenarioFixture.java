@@ -25,8 +25,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What befalls a set, on either file system. The stories of a class share a cluster, and each
- * leaves it with all members running and equal; after one that failed, the next has a new cluster.
+ * Base class for dataset scenarios on btrfs or ZFS. The tests of a class share one cluster, and
+ * each test must leave all members running and in sync. After a failed test, the next test gets a
+ * new cluster.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -35,7 +36,10 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class DatasetScenarioFixture {
   static final int SMALL = 10_000;
 
-  /** More than a command that is held amid its stream lets through. */
+  /**
+   * A file size in bytes that exceeds what a send or receive command transfers before the test
+   * blocks it in mid-stream.
+   */
   static final int LARGE = 400_000;
 
   @RegisterExtension
@@ -93,7 +97,10 @@ abstract class DatasetScenarioFixture {
     return sum;
   }
 
-  /** A member that does not lead until its maintenance is over. */
+  /**
+   * Puts a standby into maintenance mode, so that it cannot become the leader, and returns that
+   * standby.
+   */
   DaemonMember putStandbyInMaintenance() {
     DaemonMember member = data.other(data.awaitServing());
     data.maintenance(member, "on");
@@ -101,7 +108,10 @@ abstract class DatasetScenarioFixture {
     return member;
   }
 
-  /** What it prints; asked again for as long as it says that this may help. */
+  /**
+   * Runs {@code ssyncdctl} and returns its output. Retries while the command exits with 75
+   * (temporary failure).
+   */
   String runCtlWithRetry(DaemonMember on, String... words) {
     return cluster
         .await(
@@ -111,7 +121,10 @@ abstract class DatasetScenarioFixture {
         .out();
   }
 
-  /** Until the member that is neither this one nor live has all that was written. */
+  /**
+   * Takes a dataset snapshot and waits until the other standby, not {@code behind}, has received
+   * it.
+   */
   void awaitNewestGenerationOnThirdMember(DaemonMember behind) {
     String newest =
         data.retryUntilSuccess(behind, DatasetTestCluster.datasetRequest("data-snapshot"))

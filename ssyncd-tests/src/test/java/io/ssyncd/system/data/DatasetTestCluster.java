@@ -32,12 +32,16 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * Balancers that hold one set, each with a {@link DatasetTestDisk}, with a program that writes the
- * set while the hooks let it, and with commands that can be held: see {@code data/program} and
- * {@code data/tool}. Leadership may move at any time; nothing here counts on who has it.
+ * A test cluster whose balancers replicate one dataset, each on its own {@link DatasetTestDisk}.
+ * The script {@code data/program} simulates an application that the hooks start and stop. The
+ * script {@code data/tool} wraps zfs and btrfs so that tests can block those commands. Leadership
+ * may move at any time.
  */
 final class DatasetTestCluster implements AutoCloseable {
-  /** The first file's size: a member that pulled less has pulled differences. */
+  /**
+   * The size of the dataset's first file. A member that fetched fewer bytes must have used
+   * incremental transfers.
+   */
   static final int INITIAL_FILE_BYTES = 4_000_000;
 
   private static final int METRICS_PORT = 9777;
@@ -46,7 +50,9 @@ final class DatasetTestCluster implements AutoCloseable {
   private final Map<String, DatasetTestDisk> disks = new LinkedHashMap<>();
   final DaemonCluster cluster;
 
-  /** Starts nothing. Members whose names begin with w are witnesses. */
+  /**
+   * Configures the cluster without starting it. Members whose names begin with "w" are witnesses.
+   */
   DatasetTestCluster(Path dir, Function<Path, DatasetTestDisk> kind, String... names)
       throws IOException {
     this.dir = dir;
@@ -93,7 +99,10 @@ final class DatasetTestCluster implements AutoCloseable {
     Files.setPosixFilePermissions(as, PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
-  /** The first member has data, and the operator starts the set there. */
+  /**
+   * Creates the dataset on the first member, starts the daemons, and runs {@code ssyncdctl data
+   * start} on that member.
+   */
   void begin() {
     DaemonMember first = cluster.members().get(0);
     disk(first).create();
@@ -113,18 +122,19 @@ final class DatasetTestCluster implements AutoCloseable {
         });
   }
 
-  // ---- hosts ----
-
   private Path hostDirectory(String member) {
     return dir.resolve(member + ".own");
   }
 
-  /** A file by which a host's scripts and the test tell each other something. */
+  /**
+   * Returns the path of a flag file through which the test and the scripts of one member signal
+   * each other.
+   */
   Path flagFile(DaemonMember member, String name) {
     return hostDirectory(member.name()).resolve(name);
   }
 
-  /** The same of all hosts. */
+  /** Returns the path of a flag file that the test shares with the scripts of all members. */
   Path flagFile(String name) {
     return dir.resolve(name);
   }
@@ -133,7 +143,7 @@ final class DatasetTestCluster implements AutoCloseable {
     return disks.get(member.name());
   }
 
-  /** Those that run, but for witnesses. */
+  /** Returns the running members, excluding witnesses. */
   List<DaemonMember> balancers() {
     return cluster.running().stream().filter(each -> !each.name().startsWith("w")).toList();
   }
@@ -142,21 +152,25 @@ final class DatasetTestCluster implements AutoCloseable {
     return balancers().stream().filter(each -> each != than).findFirst().orElseThrow();
   }
 
-  /** {@code kill -9} to its daemon; the program and a command that is held end too. */
+  /**
+   * Kills the member's daemon with SIGKILL, stops its simulated application, and releases any
+   * blocked zfs or btrfs command.
+   */
   void kill(DaemonMember member) throws IOException {
     member.kill();
     Files.deleteIfExists(flagFile(member, "runs"));
     Files.deleteIfExists(flagFile(member, "held"));
   }
 
-  /** The member that a command is held on. */
+  /** Returns the member on which the test is blocking a zfs or btrfs command, if any. */
   Optional<DaemonMember> memberWithBlockedCommand() {
     return balancers().stream().filter(each -> Files.exists(flagFile(each, "held"))).findFirst();
   }
 
-  // ---- asking ----
-
-  /** The result; empty if the daemon refuses or does not answer. */
+  /**
+   * Sends a control request and returns its result, or empty if the daemon rejects the request or
+   * does not respond.
+   */
   static Optional<JsonNode> tryRequest(DaemonMember member, ObjectNode request) {
     try {
       return Optional.of(ControlCall.send(member.controlSocket(), request, DaemonCluster.TIMEOUT))
@@ -167,7 +181,7 @@ final class DatasetTestCluster implements AutoCloseable {
     }
   }
 
-  /** Asks until it is done. */
+  /** Repeats a control request until it succeeds, and returns its result. */
   JsonNode retryUntilSuccess(DaemonMember member, ObjectNode request) {
     return cluster.await(member.name() + " does " + request, () -> tryRequest(member, request));
   }
@@ -180,12 +194,15 @@ final class DatasetTestCluster implements AutoCloseable {
     retryUntilSuccess(member, switchToMasterRequest());
   }
 
-  /** Asks once, and does not wait. */
+  /** Sends one request to transfer leadership to the member, without waiting for the response. */
   static CompletableFuture<?> beginSwitch(DaemonMember to) {
     return begin(to, switchToMasterRequest());
   }
 
-  /** The same for a generation, which would come unasked some seconds later. */
+  /**
+   * Requests a dataset snapshot without waiting for the response. Otherwise the leader would take
+   * one a few seconds later.
+   */
   CompletableFuture<?> beginSnapshot() {
     return begin(awaitServing(), datasetRequest("data-snapshot"));
   }
@@ -199,17 +216,23 @@ final class DatasetTestCluster implements AutoCloseable {
     return ControlCall.request("switch").put("to", "master");
   }
 
-  /** While it is {@code on}, that member does not lead. */
+  /**
+   * Turns maintenance mode {@code on} or {@code off}. A member in maintenance mode does not become
+   * the leader.
+   */
   void maintenance(DaemonMember member, String to) {
     retryUntilSuccess(member, ControlCall.request("maintenance").put("to", to));
   }
 
-  /** The set's part of {@code status}. */
+  /** Returns the dataset's section of the member's {@code status} response. */
   static JsonNode status(DaemonMember member) {
     return member.status().orElse(MissingNode.getInstance()).path("data").path(0);
   }
 
-  /** What a status says of a member's copy. */
+  /**
+   * Returns the entry for a member's replica in a dataset status, or a missing node if there is no
+   * entry.
+   */
   static JsonNode copy(JsonNode status, DaemonMember of) {
     return each(status.path("copies"))
         .filter(copy -> copy.path("member").asText().equals(of.name()))
@@ -225,7 +248,10 @@ final class DatasetTestCluster implements AutoCloseable {
     return StreamSupport.stream(array.spliterator(), false);
   }
 
-  /** Bytes since its daemon started, by its metrics. */
+  /**
+   * Returns the number of dataset bytes that the member has fetched since its daemon started,
+   * according to its metrics.
+   */
   static long pulledBytes(DaemonMember member) throws IOException {
     URI page = URI.create("http://" + member.host().address() + ":" + METRICS_PORT + "/metrics");
     try (InputStream in = page.toURL().openConnection(Proxy.NO_PROXY).getInputStream()) {
@@ -238,9 +264,9 @@ final class DatasetTestCluster implements AutoCloseable {
     }
   }
 
-  // ---- the data ----
-
-  /** The leader, if the set is live there and the program runs. */
+  /**
+   * Returns the leader if it has finished its promotion and the simulated application runs on it.
+   */
   Optional<DaemonMember> serving() {
     return balancers().stream()
         .filter(each -> Files.exists(flagFile(each, "runs")))
@@ -254,12 +280,17 @@ final class DatasetTestCluster implements AutoCloseable {
     return cluster.await("the program runs on the leader", this::serving);
   }
 
-  /** Has the program write random bytes, wherever it runs. */
+  /**
+   * Makes the simulated application write a file of random bytes, on whichever member is serving.
+   */
   void write(String file, int bytes) {
     cluster.await(file + " is written", () -> serving().filter(on -> tryWrite(on, file, bytes)));
   }
 
-  /** Whether the program runs there, and so has written them. */
+  /**
+   * Makes the simulated application on a member write a file. Returns false if the application is
+   * not running on that member.
+   */
   boolean tryWrite(DaemonMember on, String file, int bytes) {
     DatasetTestDisk disk = disk(on);
     ExternalCommand.Result result =
@@ -272,19 +303,19 @@ final class DatasetTestCluster implements AutoCloseable {
     return result.exit() == 0;
   }
 
-  /** What the set should hold. */
+  /** Returns the {@code sha256sum} lines of all files that the test has written to the dataset. */
   Set<String> expectedContents() {
     return disk(cluster.members().get(0)).contents(dir.resolve("written"));
   }
 
-  /** The set need not hold this line of {@link #expectedContents} any more. */
+  /** Removes one file, given as its {@code sha256sum} line, from {@link #expectedContents}. */
   void forget(String line) throws IOException {
     Files.delete(dir.resolve("written").resolve(line.substring(line.indexOf("./"))));
   }
 
   /**
-   * Waits until all that run have the files of the live set in their copies, and none at the live
-   * place; returns these.
+   * Waits until the replica on every running standby matches the leader's dataset and no standby
+   * has files at the live path. Returns the dataset's contents.
    */
   Set<String> awaitEqual() {
     return cluster.await("all copies are as the live set", () -> serving().flatMap(this::equalTo));
@@ -315,12 +346,15 @@ final class DatasetTestCluster implements AutoCloseable {
                                 && disk.generationContents(newest).equals(files)));
   }
 
-  /** All that was written is live and in every copy, and nothing else. */
+  /**
+   * Waits until all replicas match the leader's dataset, then asserts that it contains exactly the
+   * files that the test wrote.
+   */
   void awaitAllWritesReplicated() {
     assertThat(awaitEqual()).isEqualTo(expectedContents());
   }
 
-  /** Drops all that members have set aside; returns what was in it. */
+  /** Deletes the preserved dataset copies on all balancers and returns their contents. */
   Set<String> dropPreservedCopies() {
     Set<String> files = new TreeSet<>();
     for (DaemonMember member : balancers()) {

@@ -7,18 +7,19 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * A host's file system as its operator uses it. Contents are lines of {@code sha256sum}; reading
- * them changes nothing, for no times of access are kept.
+ * One host's btrfs or ZFS file system in a dataset test. Directory contents are represented as
+ * {@code sha256sum} output lines. Access times are disabled, so reading does not modify the
+ * dataset.
  */
 abstract class DatasetTestDisk {
   static final String SET = "www";
 
-  /** A directory of the set; with ZFS a dataset of its own. */
+  /** The name of a subdirectory of the dataset. On ZFS, this subdirectory is a child dataset. */
   static final String CHILD = "child";
 
   static final long BYTES = 128L << 20;
 
-  /** What a daemon does by a command. */
+  /** The dataset operations for which the daemon runs a zfs or btrfs command. */
   enum Step {
     SNAPSHOT,
     SEND,
@@ -33,25 +34,34 @@ abstract class DatasetTestDisk {
     this.host = host;
   }
 
-  /** The set's keys in the configuration. */
+  /** Returns the dataset's settings for the daemon's configuration file. */
   abstract String configSettings();
 
-  /** Makes an empty set at the live place. */
+  /** Creates an empty dataset at the path that the application uses. */
   abstract void create();
 
-  /** Destroys all copies. */
+  /** Destroys all replicas of the dataset on this host. */
   abstract void wipe();
 
-  /** The contents of a generation in the copy; empty if it is not there. */
+  /**
+   * Returns the contents of a dataset snapshot in this host's replica, or an empty set if the
+   * snapshot is missing.
+   */
   abstract Set<String> generationContents(String generation);
 
-  /** The contents of something that was set aside. */
+  /**
+   * Returns the contents of a dataset copy that the daemon preserved because it may hold
+   * unreplicated changes.
+   */
   abstract Set<String> preservedCopyContents(String name);
 
-  /** A shell's pattern for the arguments of that command. */
+  /**
+   * Returns a shell pattern that matches the arguments of the zfs or btrfs command for the given
+   * step.
+   */
   abstract String commandPattern(Step step);
 
-  /** Has the room of deleted files free now. */
+  /** Makes the file system release the space of deleted files immediately. */
   void reclaimFreeSpace() {}
 
   final Path livePath() {
@@ -62,13 +72,16 @@ abstract class DatasetTestDisk {
     return contents(livePath());
   }
 
-  /** Empty if it is not there. */
+  /**
+   * Returns a {@code sha256sum} line for each file below the directory, or an empty set if the
+   * directory is missing.
+   */
   final Set<String> contents(Path directory) {
     String sums = "cd \"$0\" && find . -type f -exec sha256sum {} +";
     return new TreeSet<>(host.run("sh", "-c", sums, directory.toString()).out().lines().toList());
   }
 
-  /** Runs a line at the top of the file system. */
+  /** Runs a shell command in the root directory of this file system. */
   final ExternalCommand.Result sh(String line) {
     return host.run("sh", "-ec", "cd \"$0\"; " + line, host.mountPoint().toString());
   }

@@ -160,7 +160,7 @@ final class DatasetTestbed {
     return ControlCall.request("switch").put("to", "master");
   }
 
-  /** Repeats a request until it succeeds. */
+  /** Repeats a control request until it succeeds, and returns its result. */
   JsonNode retryUntilSuccess(DaemonMember member, ObjectNode request) {
     return cluster()
         .await(
@@ -217,7 +217,7 @@ final class DatasetTestbed {
     return cluster().members().stream().filter(each -> Files.exists(file(each, "held"))).findAny();
   }
 
-  /** Lets a blocked command fail. */
+  /** Releases any btrfs command that the test has blocked. The released command then fails. */
   void releaseTrap() throws IOException {
     for (DaemonMember member : cluster().members()) {
       Files.deleteIfExists(file(member, "held"));

@@ -2,7 +2,7 @@ package io.ssyncd.system.data;
 
 import java.nio.file.Path;
 
-/** With btrfs of the running kernel. */
+/** Runs the dataset handover scenarios on the running kernel's btrfs. */
 class HandOverBtrfsTest extends DatasetHandoverScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {

@@ -3,7 +3,7 @@ package io.ssyncd.system.data;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-/** With ZFS in user space. */
+/** Runs the dataset handover scenarios on zfs-fuse. */
 @Tag("share-6")
 class HandOverZfsTest extends DatasetHandoverScenarios {
   @Override

@@ -21,7 +21,7 @@ class MinFreeTest {
 
   @TempDir Path dir;
 
-  /** Else files that were deleted would keep their space for ever. */
+  /** Without a new snapshot, the old snapshot would hold the space of deleted files forever. */
   @Test
   void manualSnapshotWorksBelowMinFreeAndOldGenerationIsPrunedEverywhere() throws IOException {
     DataHost.unavailableReason().ifPresent(Assumptions::abort);

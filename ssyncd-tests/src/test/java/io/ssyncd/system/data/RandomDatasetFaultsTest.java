@@ -62,11 +62,11 @@ class RandomDatasetFaultsTest {
   private DatasetTestbed testbed;
 
   /**
-   * What a converged cluster holds.
+   * The dataset contents across a converged cluster.
    *
-   * @param copies the newest generation on each standby
-   * @param items the preserved items that each member reports
-   * @param preserved the contents of those items
+   * @param copies the contents of the newest snapshot on each standby
+   * @param items the names of the preserved dataset copies that each member reports
+   * @param preserved the contents of those preserved copies
    */
   private record Contents(
       Set<Write> live,
@@ -90,7 +90,10 @@ class RandomDatasetFaultsTest {
     testbed.close();
   }
 
-  /** The number of rounds is open, so only the individual waits have a useful timeout. */
+  /**
+   * The number of rounds is configurable, so the test relies on the timeouts of its individual
+   * waits.
+   */
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS)
   void everyFsyncedWriteIsLiveOrPreservedAndReported() throws Exception {
@@ -141,13 +144,16 @@ class RandomDatasetFaultsTest {
         .forEach(
             (member, copy) ->
                 assertThat(copy).as("the copy on %s", member.name()).isEqualTo(contents.live()));
-    // Items that are kept must survive the faults of later rounds.
+    // Preserved dataset copies that are not deleted here must survive the faults of later rounds.
     if (drop) {
       dropAll(contents.items());
     }
   }
 
-  /** Waits for all members to rejoin, then supersedes their generations so that they prune. */
+  /**
+   * Waits for all members to rejoin, then writes and replicates a new snapshot so that the members
+   * prune their old snapshots.
+   */
   private Contents converge(DatasetApplication application) {
     note("wait for all members");
     testbed.cluster().await("all members follow the leader", this::settled);
@@ -185,8 +191,9 @@ class RandomDatasetFaultsTest {
   }
 
   /**
-   * Takes a generation and waits for its copies. The second snapshot finds no change, but lets the
-   * leader apply retention to the bases that the standbys no longer need.
+   * Takes a dataset snapshot and waits until both standbys have it. A second snapshot request finds
+   * no change, but lets the leader prune older snapshots that the standbys no longer need for
+   * incremental transfers.
    */
   private Optional<String> replicate(DaemonMember leader) {
     Optional<String> taken = snapshot(leader);
@@ -199,7 +206,10 @@ class RandomDatasetFaultsTest {
         .map(result -> result.path("generation").asText());
   }
 
-  /** Returns empty if the cluster changed meanwhile, for example because of an election. */
+  /**
+   * Waits until old snapshots are pruned, then reads the dataset on all members. Returns empty if
+   * the cluster changed meanwhile, for example because of an election.
+   */
   private Optional<Contents> readIfPruned(String generation) {
     DaemonMember leader =
         testbed
@@ -246,7 +256,7 @@ class RandomDatasetFaultsTest {
               : List.of();
       items.put(member, reported);
       for (String name : testbed.copyNames(member)) {
-        // The earlier generations of an item are named ITEM@ssyncd-GENERATION.
+        // The older snapshots of a preserved copy are named COPY@ssyncd-GENERATION.
         if (reported.contains(name.split("@", -1)[0])) {
           preserved.addAll(WriteLedger.read(directory.resolve(name)));
         }

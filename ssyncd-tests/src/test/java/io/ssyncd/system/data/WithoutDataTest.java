@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members that hold no set. */
+/** Tests members that store no dataset: a daemon without a {@code data} section, and a witness. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class WithoutDataTest {

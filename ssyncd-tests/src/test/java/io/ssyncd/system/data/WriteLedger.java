@@ -13,7 +13,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Records each write whose fsync has returned, and checks where it ends up. Thread-safe. */
+/**
+ * Records each application write whose fsync has returned, and asserts that the dataset does not
+ * lose it. Thread-safe.
+ */
 final class WriteLedger {
   /** One unique line of a file. The path is relative to the root of the dataset. */
   record Write(String path, String line) {
@@ -23,13 +26,18 @@ final class WriteLedger {
     }
   }
 
-  /** Acknowledged since the last check. */
+  /** Writes whose fsync has returned since the last call of {@link #check}. */
   private final Set<Write> unchecked = new LinkedHashSet<>();
 
-  /** Found in the live set and in both copies. No later fault may roll these back. */
+  /**
+   * Writes that were found in the leader's dataset and in both replicas. No later fault may roll
+   * them back.
+   */
   private final Set<Write> replicated = new HashSet<>();
 
-  /** Found only in preserved items, which have not been dropped yet. */
+  /**
+   * Writes that were found only in preserved dataset copies that the operator has not deleted yet.
+   */
   private final Set<Write> preserved = new HashSet<>();
 
   private int liveCount;
@@ -54,22 +62,29 @@ final class WriteLedger {
     unchecked.add(write);
   }
 
-  /** The application has deleted this directory from the live set. */
+  /**
+   * Records that the application has deleted a directory, so the writes below it are no longer
+   * expected.
+   */
   synchronized void deleted(String directory) {
     replicated.removeIf(write -> write.path().startsWith(directory + "/"));
   }
 
-  /** The operator has dropped all preserved items. */
+  /**
+   * Records that the operator has deleted all preserved dataset copies, so their writes are no
+   * longer expected.
+   */
   synchronized void dropped() {
     preserved.clear();
   }
 
   /**
-   * Checks all writes against a converged cluster. Generations do not count, because retention
-   * prunes them.
+   * Asserts that a converged cluster has lost no recorded write. A write that exists only in an old
+   * snapshot counts as lost, because retention prunes snapshots.
    *
-   * @param reported the contents of the preserved items that {@code status} reports
-   * @param planned whether the unchecked writes have only met handovers with stopped writers
+   * @param reported the contents of the preserved dataset copies that {@code status} reports
+   * @param planned whether the only faults since the last call were handovers with the application
+   *     stopped
    */
   synchronized void check(Set<Write> live, Set<Write> reported, boolean planned) {
     assertThat(missing(replicated, live)).as("replicated writes that left the live set").isEmpty();

@@ -4,7 +4,7 @@ import io.ssyncd.testkit.DataHost;
 import java.nio.file.Path;
 import java.util.Set;
 
-/** The set is a dataset with a child. */
+/** A ZFS pool for dataset tests. The replicated dataset has one child dataset. */
 final class ZfsDisk extends DatasetTestDisk {
   ZfsDisk(Path dir) {
     super(DataHost.zfs(dir, BYTES));
@@ -39,14 +39,17 @@ final class ZfsDisk extends DatasetTestDisk {
     return found;
   }
 
-  /** Copies are not mounted, and zfs-fuse has no {@code .zfs}. */
+  /**
+   * Reads a snapshot through a temporary clone, because replicas are not mounted and zfs-fuse has
+   * no {@code .zfs} directory.
+   */
   private Set<String> cloned(String name, String snapshot) {
     if (sh("zfs clone tank/copies/%s@%s tank/look".formatted(name, snapshot)).exit() != 0) {
       return Set.of();
     }
     sh("zfs clone tank/copies/%s/child@%s tank/look/child".formatted(name, snapshot));
     Set<String> found = contents(host.mountPoint().resolve("look"));
-    // It is busy until zfs-fuse has heard of the unmounting.
+    // Retry, because the clone stays busy until zfs-fuse has processed the unmount.
     sh("until zfs destroy -r tank/look; do sleep 0.05; done").assertSuccess();
     return found;
   }

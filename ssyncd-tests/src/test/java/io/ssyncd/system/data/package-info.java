@@ -1,4 +1,7 @@
-/** Datasets of real daemons, each with a real btrfs or ZFS of its own. */
+/**
+ * System tests of dataset replication, in which each daemon has its own real btrfs or ZFS file
+ * system. Start with {@link DatasetFaultScenarios}.
+ */
 @NullMarked
 package io.ssyncd.system.data;
 

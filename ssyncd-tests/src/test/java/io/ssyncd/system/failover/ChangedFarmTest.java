@@ -34,9 +34,10 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Whatever is changed in pound.cfg before a failover, clients keep the backends that are still
- * there. All changes at once: each has a listener of its own in one farm. {@code
- * scripts/pound-drill} does the same with a farm for each and real clients.
+ * Tests that clients keep their backends across a failover after pound.cfg has changed, provided
+ * that those backends still exist. All changes are tested at once, each on its own listener of one
+ * farm. {@code scripts/pound-drill} runs the same cases with one farm for each change and real
+ * clients.
  */
 @Tag("long")
 class ChangedFarmTest {
@@ -65,14 +66,14 @@ class ChangedFarmTest {
     }
   }
 
-  /** A client of a service, by the listener's port, the service's path and its key. */
+  /** Identifies a client by listener port, service path and session key. */
   private record Client(int port, String path, String key) {}
 
   @ExtendWith(ShowsLogsOnFailure.class)
   abstract static class Contract {
     @TempDir Path dir;
 
-    /** Of the members, by their addresses. */
+    /** The Pound process of each member, by member name. */
     private final Map<String, PoundProcess> pounds = new HashMap<>();
 
     private String network = "";
@@ -121,7 +122,10 @@ class ChangedFarmTest {
       }
     }
 
-    /** A slip on one balancer: who renamed a service there does not take over, but the other. */
+    /**
+     * An operator has renamed a Pound service on one standby by mistake. The other standby must
+     * take over.
+     */
     @Test
     void failoverSkipsBalancerWithRenamedService() throws Exception {
       List<Host> hosts = Host.onLoopback(3);
@@ -186,7 +190,10 @@ class ChangedFarmTest {
       return FarmChange.all(host.address(), FIRST_PORT, network);
     }
 
-    /** All listeners and global services of the changes. */
+    /**
+     * Returns one farm that combines the listeners and global services of all configuration
+     * changes, in the given state (before or after).
+     */
     private Farm farm(Host host, Function<FarmChange, Farm> state) {
       List<Farm> farms = changes(host).stream().map(state).toList();
       return new Farm(
@@ -210,7 +217,10 @@ class ChangedFarmTest {
       cluster.awaitThat(member.name() + " leads", () -> cluster.awaitLeader() == member);
     }
 
-    /** Clients come to all services, the same also to the global ones; where they got. */
+    /**
+     * Sends the same clients to every service, including the global services, and returns the
+     * backend assigned to each client.
+     */
     private Map<Client, String> sendClientRequests(PoundProcess pound) throws IOException {
       Farm farm = pound.farm();
       for (int i = 0; i < CLIENTS; i++) {
@@ -232,7 +242,7 @@ class ChangedFarmTest {
           PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
     }
 
-    /** The backend of each client that this Pound knows. */
+    /** Returns the backend of each client that has a session in this Pound. */
     private static Map<Client, String> backendsByClient(PoundProcess pound) {
       Map<Client, String> all = new HashMap<>();
       try {
@@ -240,7 +250,8 @@ class ChangedFarmTest {
           Farm.Listener listener = pound.farm().listeners().get(session.listener());
           Farm.Service service = listener.services().get(session.service());
           String key = new String(session.key(), StandardCharsets.ISO_8859_1);
-          if (key.charAt(0) >= ' ') { // ssyncd's own begin with a control character
+          // The keys of ssyncd's own probe sessions begin with a control character and are skipped.
+          if (key.charAt(0) >= ' ') {
             all.put(
                 new Client(listener.port(), service.path(), key),
                 FarmChange.backendName(service.backends().get(session.backend())));
@@ -252,7 +263,10 @@ class ChangedFarmTest {
       }
     }
 
-    /** Clients who would not get their backend here, though it is there. */
+    /**
+     * Returns the clients that would lose their backend on this member although that backend is
+     * still configured.
+     */
     private List<String> reassignedClients(Map<Client, String> had, DaemonMember member) {
       Map<Client, String> now = backendsByClient(pound(member));
       List<String> moved = new ArrayList<>();

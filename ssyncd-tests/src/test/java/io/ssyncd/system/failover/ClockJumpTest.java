@@ -23,13 +23,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Somebody sets the clock of a balancer an hour forward, and back, while clients come. */
+/**
+ * Tests the cluster under client traffic while a balancer's wall clock jumps by an hour in either
+ * direction.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ClockJumpTest {
   private static final Duration HOUR = Duration.ofHours(1);
 
-  /** Sessions live for five minutes: an hour is more than their life. */
+  /**
+   * A farm specification with a session TTL of five minutes, which is much shorter than the
+   * one-hour clock jump.
+   */
   private static final String FIVE_MINUTES = "2x300";
 
   private static final int EARLIER = 500;
@@ -75,7 +81,7 @@ class ClockJumpTest {
         () -> acknowledged.count(clients.keyPrefix(leader)) >= before + SOME);
   }
 
-  /** Its clock is off by so much from here on, and was right or off before. */
+  /** Sets the member's clock to real time plus the given offset, replacing any earlier offset. */
   private void setClockOffset(DaemonMember member, Duration off) {
     cluster.shiftClock(member, off.minus(offsets.getOrDefault(member, Duration.ZERO)));
     offsets.put(member, off);
@@ -85,7 +91,10 @@ class ClockJumpTest {
     return member.status().orElseThrow().path("term").asLong();
   }
 
-  /** Waits until a member shows how far another's clock is off, and warns of it. */
+  /**
+   * Waits until one member reports the given clock offset for another member, with a warning unless
+   * the offset is zero.
+   */
   private void awaitOffset(DaemonMember shownBy, DaemonMember of, Duration offset) {
     cluster.awaitThat(
         shownBy.name() + " sees the clock of " + of.name() + " " + offset + " ahead",
@@ -138,11 +147,11 @@ class ClockJumpTest {
     setClockOffset(leader, HOUR);
     awaitMore();
     for (DaemonMember member : List.of(leader, follower)) {
-      // Only one clock is wrong at a time.
+      // Reset the other member's clock, so that only one clock is wrong at a time.
       setClockOffset(member == leader ? follower : leader, Duration.ZERO);
       awaitOffset(leader, follower, member == leader ? HOUR.negated() : Duration.ZERO);
       setClockOffset(member, HOUR);
-      // The real Pound sweeps within its Alive interval.
+      // Trigger session expiry explicitly. A real Pound expires sessions within its Alive interval.
       cluster.awaitThat(
           "the sessions in the Pound of " + member.name() + " survive its sweep",
           () -> {

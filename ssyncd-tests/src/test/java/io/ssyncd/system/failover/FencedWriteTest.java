@@ -26,8 +26,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A leader that is stopped (SIGSTOP) in the middle of the write of its promotion, and goes on when
- * another has long been elected.
+ * Suspends a new leader with SIGSTOP while it restores records during its promotion, and resumes it
+ * after another member has been elected. The deposed leader must stop writing.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
@@ -37,7 +37,9 @@ class FencedWriteTest {
   private static final int SESSIONS = 10_000;
   private static final int WRITTEN = 1_000;
 
-  /** Of the clients whose sessions are long: the socket is to hold few of those that are sent. */
+  /**
+   * A long session key prefix, so that only a few sessions fit into the buffer of Pound's socket.
+   */
   private static final String CLIENT =
       "client-of-a-cookie-that-is-as-long-as-those-of-real-servers-are-";
 
@@ -56,8 +58,8 @@ class FencedWriteTest {
   }
 
   /**
-   * The kernel's tables are written by their names. Between two real ones lies a pipe, at which the
-   * write waits until somebody opens its other end: that is its middle.
+   * The daemon writes xt_recent tables in name order. A named pipe "M" between the real tables "A"
+   * and "Z" blocks the write halfway until the test opens the pipe.
    */
   @Test
   void deposedLeaderStopsKernelWritesAndSuccessorHasAllEntries() throws Exception {
@@ -77,7 +79,8 @@ class FencedWriteTest {
 
     old.resume();
     cluster.awaitThat("the old leader has heard of it", () -> isFollower(old));
-    // Gone before it ends: whoever looks at the tables after that would wait there again.
+    // Delete the pipe before closing it, because the daemon's next scan of the tables would block
+    // on it again.
     try (OutputStream end = Files.newOutputStream(pipe, StandardOpenOption.WRITE)) {
       Files.delete(pipe);
     }
@@ -109,7 +112,7 @@ class FencedWriteTest {
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve(name).resolve("tables"));
       for (String table : List.of("A", "Z")) {
-        // /proc/net is the namespace of whoever looks.
+        // /proc/net resolves to the network namespace of the process that follows the link.
         Files.createSymbolicLink(tables.resolve(table), Path.of("/proc/net/xt_recent", table));
       }
       spec.addMemberConfigLine(name, "recent.proc-dir = \"" + tables + "\"");
@@ -126,7 +129,10 @@ class FencedWriteTest {
     cluster.awaitCount("recent", "Z", ENTRIES);
   }
 
-  /** A Pound that stops to take sessions at a given one. */
+  /**
+   * The simulated Pound stalls after a fixed number of sessions, which blocks the new leader in the
+   * middle of its write.
+   */
   @Test
   void deposedLeaderStopsPoundWritesAndSuccessorHasAllSessions() throws Exception {
     cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.LASTING).build();
@@ -151,7 +157,8 @@ class FencedWriteTest {
     assertThat(sink(old).path("lastError").asText()).contains(" of " + SESSIONS + " sessions were");
     old.pound("f1").command("resume");
 
-    // What was sent before it was stopped still lies in the socket, and comes to its end.
+    // Pound also applies the sessions that were still in its socket buffer when the daemon was
+    // suspended.
     JsonNode report =
         JSON.readTree(old.runCtl("-o", "json", "write", "http").assertSuccess().out());
     JsonNode scope = report.path("scopes").path(0);

@@ -13,17 +13,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code kill -9} of each role while clients come, round after round, with the time-outs, the syncs
- * and the JVM of the distribution: the leader, a follower, both followers one after the other. The
- * Pound beside the daemon dies too: one that lives on may be deaf from then on, see {@link
- * PoundWithoutEventsTest}.
+ * Repeatedly kills the leader, one follower, and then both followers under client traffic, with the
+ * distribution's default timeouts, durability and JVM options. Each daemon's Pound is killed too,
+ * because a surviving Pound may stop sending session events; see {@link PoundWithoutEventsTest}.
  */
 @Tag("long")
 class KillRoundsTest extends LoadedClusterFixture {
   private static final Logger log = LoggerFactory.getLogger(KillRoundsTest.class);
   private static final int SESSIONS_PER_STEP = 50;
 
-  /** By hand: {@code -Dssyncd.tests=soak -Dtest=KillRoundsTest -Dssyncd.rounds=10}. */
+  /**
+   * The number of rounds in the soak test. To run it manually, use {@code -Dssyncd.tests=soak
+   * -Dtest=KillRoundsTest -Dssyncd.rounds=10}.
+   */
   private static final int SOAK_ROUNDS = Integer.getInteger("ssyncd.rounds", 50);
 
   private final PauseDurations followerLossPauses = new PauseDurations();
@@ -61,7 +63,9 @@ class KillRoundsTest extends LoadedClusterFixture {
     log.info("kill -9 of a follower to the next session: {}", followerLossPauses);
   }
 
-  /** The leader, once it has acknowledged some of the clients that come. */
+  /**
+   * Starts client traffic and returns the leader once it has committed some of the new sessions.
+   */
   private DaemonMember startTrafficAndAwaitLeader() {
     DaemonMember leader = cluster.awaitLeader();
     acknowledged.watch(cluster);

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The main job: the leader's host is gone, its sessions are in another Pound. */
+/**
+ * Tests the basic failover: after the leader and its Pound are killed, the new leader's Pound holds
+ * all sessions.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 class KilledLeaderTest {
   private static final Logger log = LoggerFactory.getLogger(KilledLeaderTest.class);

@@ -16,7 +16,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Round after round the leader dies in the middle of traffic. */
+/**
+ * Kills the leader repeatedly under client traffic and checks that no replicated session is lost.
+ */
 @Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
 class LeaderRoundsTest {
@@ -54,7 +56,10 @@ class LeaderRoundsTest {
     }
   }
 
-  /** Without last access, which live traffic moves on. */
+  /**
+   * Returns the sessions in the member's Pound without their last-access time, which changes under
+   * traffic.
+   */
   private static List<String> keys(DaemonMember member) {
     return member.pound("f1").sessions().stream()
         .map(line -> line.substring(0, line.lastIndexOf(' ')))

@@ -17,7 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Losing, restarting or emptying a Pound never empties the cluster. */
+/**
+ * Tests that a killed, restarted or emptied Pound never causes replicated sessions to be deleted.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class LostPoundTest {
@@ -55,7 +57,7 @@ class LostPoundTest {
   void restoresSessionsIntoTheLeadersRestartedPound() {
     List<String> before = leader.pound("f1").sessions();
 
-    // All: leadership would go where one lives.
+    // Kill every Pound, because leadership would otherwise move to a member whose Pound still runs.
     cluster.members().forEach(member -> member.pound("f1").kill());
     cluster.awaitThat(
         "the leader says that its Pound is away",
@@ -88,7 +90,7 @@ class LostPoundTest {
     cluster.awaitSessions("f1", expectedSessions);
   }
 
-  /** 31 sessions, of which 2 arrived. */
+  /** Regression test for a defect in which only 2 of 31 sessions were replicated. */
   @Test
   void firstSessionOfAServiceDoesNotDeleteSessionsOfOtherServices() {
     for (int i = 0; i < 30; i++) {

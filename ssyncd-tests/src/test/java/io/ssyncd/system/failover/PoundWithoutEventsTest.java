@@ -21,11 +21,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A Pound that takes sessions and tells of none does not keep the cluster from learning. */
+/**
+ * Tests that a Pound which accepts sessions but sends no session events does not stop the cluster
+ * from replicating new sessions.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class PoundWithoutEventsTest {
-  /** More than its socket holds, so that Pound is still sending when it is left. */
+  /**
+   * More sessions than fit into the socket buffer, so that Pound is still sending its dump when the
+   * test disconnects.
+   */
   private static final int SESSIONS = 2_000;
 
   @TempDir Path dir;
@@ -54,7 +60,7 @@ class PoundWithoutEventsTest {
     cluster.awaitThat("it is said that the Pound is deaf", () -> warned("pound-deaf"));
     cluster.awaitThat("it has heard of the leader", this::leaderIsKnown);
 
-    // The simulated Pound is a single process.
+    // The simulated Pound is a single process, so status must advise a restart instead of kill -9.
     ExternalCommand.Result refused = affectedMember.runCtl("switch", "master");
     assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
     assertThat(refused.err().replaceAll("\\s+", " ")).contains("(pound-deaf)", "--force");
@@ -79,7 +85,10 @@ class PoundWithoutEventsTest {
     assertThat(warned("deaf-leads")).isFalse();
   }
 
-  /** Hangs up in the middle of a dump, as a daemon does that is killed there. */
+  /**
+   * Disconnects in the middle of a session dump, as a killed daemon would. Pound then stops sending
+   * session events.
+   */
   private void breakEventStream() {
     try (SyncClient client = SyncClient.connect(affectedMember.poundSocket("f1"))) {
       client.send(SyncFrame.syncRequest("f1"));

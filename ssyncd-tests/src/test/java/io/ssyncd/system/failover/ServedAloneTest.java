@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Of three balancers two die; the third gets the address, serves, and learns. */
+/**
+ * Two of three balancers die. The third receives the VIP and serves without a quorum, and its new
+ * sessions must be replicated later.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class ServedAloneTest {
@@ -49,7 +52,8 @@ class ServedAloneTest {
             .farm("f1", Farms.LASTING)
             .addConfigLine("promotion.vip = [\"" + VIP + "\"]")
             .addConfigLine("promotion.deadline = 2 s")
-            // It is not the hold-down that brings leadership to the address here.
+            // Use a long hold-down, so that its expiry cannot be what moves leadership to the VIP
+            // holder.
             .addConfigLine("promotion.hold-down = 10 m")
             .build();
     cluster.startPounds().start();
@@ -76,7 +80,10 @@ class ServedAloneTest {
         "an elected member that is done with its sinks", () -> findInState("VERIFIED", of));
   }
 
-  /** Brings the address to whoever is elected, as often as it takes on a busy machine. */
+  /**
+   * Moves the VIP to the elected leader and waits until that leader ingests. Follows further
+   * elections, which can occur on a busy machine.
+   */
   private DaemonMember awaitServing() {
     return cluster.await(
         "a leader that has the address and collects",
@@ -131,7 +138,7 @@ class ServedAloneTest {
         () -> survivor.pound("f1").sessions().equals(before));
     survivor.pound("f1").generateTraffic("alone-", ALONE);
 
-    // So that another one is elected.
+    // Suspend the survivor so that one of the restarted members wins the election.
     survivor.suspend();
     cluster.startPounds();
     dead.forEach(DaemonMember::start);

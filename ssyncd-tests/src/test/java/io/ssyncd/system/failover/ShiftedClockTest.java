@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A leader whose clock is half a minute ahead, and what its heir makes of what it saw. */
+/**
+ * Tests that a new leader corrects the timestamps recorded by a previous leader whose clock was 30
+ * seconds ahead.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class ShiftedClockTest {
@@ -30,7 +33,10 @@ class ShiftedClockTest {
   private static final Duration AHEAD = Duration.ofSeconds(30);
   private static final String CLIENT = "198.51.100.7";
 
-  /** The longest of Linux, and what a translation may be off besides. */
+  /**
+   * The tolerance for timestamps: the longest Linux clock tick (10 ms) plus 1 ms of conversion
+   * error.
+   */
   private static final double TICK_AND_ONE_MS = 10 + 1;
 
   @TempDir Path dir;
@@ -73,7 +79,10 @@ class ShiftedClockTest {
         .isPresent();
   }
 
-  /** When the client was seen last, as a member's table says. */
+  /**
+   * Returns the test client's last-seen time in the member's replicated state, in epoch
+   * milliseconds.
+   */
   private static double lastSeenMs(DaemonMember member) {
     String shown = member.runCtl("-o", "json", "show", "recent", "T4").assertSuccess().out();
     try {

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A follower hangs for longer than the leader takes to speak to it but once a minute. */
+/**
+ * Suspends a follower for so long that the leader's retry backoff could reach one minute, then
+ * checks that the follower catches up.
+ */
 @Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
 class SuspendedFollowerTest {
@@ -40,7 +43,7 @@ class SuspendedFollowerTest {
       SteadyClientTraffic clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
       clients.start();
       follower.suspend();
-      // The clients are the clock: so many come in that time.
+      // Measure the suspension by counting sessions, because clients arrive at a fixed rate.
       await()
           .atMost(3 * SUSPENDED_SECONDS, SECONDS)
           .until(

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Timeout;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** SIGSTOP: the leader hangs while clients come, and goes on when another has long been elected. */
+/**
+ * Suspends the leader with SIGSTOP under client traffic, and resumes it after another member has
+ * been elected.
+ */
 class SuspendedLeaderTest extends LoadedClusterFixture {
   private static final Logger log = LoggerFactory.getLogger(SuspendedLeaderTest.class);
   private static final int STALE = 20;
@@ -30,7 +33,10 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
     runRounds(3);
   }
 
-  /** By hand: {@code -Dssyncd.tests=soak -Dtest=SuspendedLeaderTest -Dssyncd.rounds=10}. */
+  /**
+   * To run this test manually, use {@code -Dssyncd.tests=soak -Dtest=SuspendedLeaderTest
+   * -Dssyncd.rounds=10}.
+   */
   @Test
   @Tag("soak")
   @Timeout(value = 2, unit = TimeUnit.HOURS)
@@ -55,7 +61,8 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
 
     long suspended = System.nanoTime();
     old.suspend();
-    // Before the socket to the daemon that does not read is full: then Pound would stop as well.
+    // Stop the traffic before the socket to the suspended daemon fills up, because Pound would then
+    // block too.
     clients.stop(old);
     pauses.add(suspended, awaitFirstAcknowledgedNanos(followers));
 
@@ -68,7 +75,8 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
 
     assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isIn(followers);
     assertThat(acknowledged.count(stale)).as("sessions ingested by a deposed leader").isZero();
-    // As a follower it soon adds the next leader's sessions, but it changes none of its own.
+    // Standby sync adds the new leader's sessions to the deposed leader's Pound, but must not
+    // change the existing sessions.
     assertThat(old.pound("f1").sessions()).containsAll(poundOfTheOld);
   }
 }

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the unit makes of the track file when the daemon has ended. */
+/**
+ * Tests how the systemd unit's ExecStopPost command updates the keepalived track file after the
+ * daemon exits.
+ */
 class TrackFileAfterExitTest {
   @TempDir Path dir;
 

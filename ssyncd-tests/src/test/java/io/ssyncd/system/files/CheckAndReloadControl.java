@@ -8,8 +8,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 
 /**
- * What the check and the reload of a set do on one host. A test can hold them, have them refuse,
- * and see whether they run: by files in a directory that each host has at the same path.
+ * Controls a file set's check and reload scripts on one host. Through flag files, a test can block
+ * the scripts, make them fail, and see whether they are running. Each host mounts its own flag
+ * directory at the same path.
  */
 record CheckAndReloadControl(Path controlDirectory) {
   private static final String CHECK =
@@ -34,7 +35,7 @@ record CheckAndReloadControl(Path controlDirectory) {
       echo "$(cat %1$s/name) $(cat %2$s/main)" >> %3$s/reloads
       """;
 
-  /** Writes the programs, which are the same on all hosts. */
+  /** Writes the check and reload scripts, which all hosts share. */
   static void writeScripts(Path dir, Path set) throws IOException {
     Files.createDirectory(controlMountPoint(dir));
     program(dir.resolve("check"), CHECK.formatted(controlMountPoint(dir), set));
@@ -46,12 +47,14 @@ record CheckAndReloadControl(Path controlDirectory) {
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
-  /** Where each host has its own. */
+  /** Returns the path at which each host mounts its own directory of flag files. */
   static Path controlMountPoint(Path dir) {
     return dir.resolve("own");
   }
 
-  /** That of a host, as the test sees it. */
+  /**
+   * Creates a member's directory of flag files and returns its path as seen by the test process.
+   */
   static Path controlDirectoryOf(Path dir, String member) {
     try {
       Path controlDirectory = Files.createDirectories(dir.resolve(member + ".own"));
@@ -68,9 +71,10 @@ record CheckAndReloadControl(Path controlDirectory) {
   }
 
   /**
-   * Has something happen.
+   * Creates a flag file that blocks the check or reload script, or makes it fail.
    *
-   * @param what {@code hold-checks}, {@code hold-reloads}, {@code refuses} or {@code fails}
+   * @param what {@code hold-checks}, {@code hold-reloads}, {@code refuses} (the check fails) or
+   *     {@code fails} (the reload fails)
    */
   void set(String what) throws IOException {
     Files.writeString(controlDirectory.resolve(what), "");
@@ -80,12 +84,12 @@ record CheckAndReloadControl(Path controlDirectory) {
     Files.deleteIfExists(controlDirectory.resolve(what));
   }
 
-  /** Whether {@code checks} or {@code reloads} run at this moment. */
+  /** Returns whether a script is running now. The argument is {@code checks} or {@code reloads}. */
   boolean isRunning(String what) {
     return Files.exists(controlDirectory.resolve(what));
   }
 
-  /** Nothing is held any more: what runs can end. */
+  /** Unblocks the check and reload scripts so that they can finish. */
   void releaseBlockedCommands() {
     try {
       unset("hold-checks");

@@ -8,11 +8,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** What lies in the files of some directories, however they are called. */
+/**
+ * Lists the regular files below directories, or their contents, for assertions that do not depend
+ * on file names.
+ */
 final class DirectoryFileListing {
   private DirectoryFileListing() {}
 
-  /** The texts of all files. */
+  /** Returns the contents of all regular files below the directories. */
   static List<String> texts(Path... directories) throws IOException {
     List<String> texts = new ArrayList<>();
     for (Path file : files(directories)) {
@@ -21,7 +24,7 @@ final class DirectoryFileListing {
     return texts;
   }
 
-  /** All files. */
+  /** Returns all regular files below the directories. */
   static List<Path> files(Path... directories) throws IOException {
     List<Path> all = new ArrayList<>();
     for (Path directory : directories) {

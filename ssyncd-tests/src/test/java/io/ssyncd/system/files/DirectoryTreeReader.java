@@ -15,17 +15,23 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** What lies in a directory, read without the product. */
+/**
+ * Reads a directory tree without using ssyncd's own code, so that tests can compare trees
+ * independently.
+ */
 final class DirectoryTreeReader {
   private DirectoryTreeReader() {}
 
-  /** By path: type, mode, owner and group, and the hash of a file or the target of a link. */
+  /**
+   * Returns a map from each relative path to its link target, or to its type or content hash, mode,
+   * owner and group. Skips {@code .ssyncd}.
+   */
   static SortedMap<String, String> read(Path root) throws IOException {
     List<Path> all;
     try (Stream<Path> walk = Files.walk(root)) {
       all = walk.filter(path -> !path.equals(root)).toList();
     } catch (java.io.UncheckedIOException e) {
-      return read(root); // something went while it was listed
+      return read(root); // An entry was deleted during the listing, so the listing is retried.
     }
     SortedMap<String, String> tree = new TreeMap<>();
     for (Path path : all) {

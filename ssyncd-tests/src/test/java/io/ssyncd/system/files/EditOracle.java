@@ -19,18 +19,21 @@ import java.util.stream.StreamSupport;
  * cluster is quiescent.
  */
 final class EditOracle {
-  /** What the check prints when it refuses a tree. */
+  /** The message that the file set's check script prints when it rejects the files. */
   static final String REFUSAL = "both frontends use port";
 
   /** The acceptable outcomes of a user's last write to a path. */
   enum Outcome {
-    /** In the current version. */
+    /** The write is in the current version of the file set. */
     LIVE,
-    /** In a version that every member reloaded and that a later version replaced. */
+    /** The write is in a version that every member reloaded and that a later version replaced. */
     SUPERSEDED,
-    /** Still in place, and its member warns that it is not published. */
+    /**
+     * The edited file is still on the author's disk, and that member warns that the edit is
+     * unpublished.
+     */
     UNPUBLISHED,
-    /** In a copy that every member reports. */
+    /** The write is in a conflict copy that every member reports. */
     PRESERVED
   }
 
@@ -39,7 +42,9 @@ final class EditOracle {
   private final long versionBefore;
   private final List<UserEdit> edits = new ArrayList<>();
 
-  /** The cluster must be quiescent. */
+  /**
+   * Starts recording a round of edits. No file set version may be in progress when this is called.
+   */
   EditOracle(FileSetTestCluster sets) throws IOException {
     this.sets = sets;
     this.members = sets.cluster.members();
@@ -104,7 +109,8 @@ final class EditOracle {
           .as("the files of %s and %s", member.name(), clean.get(0).name())
           .isEqualTo(sets.tree(clean.get(0)));
     }
-    // This comes last because it makes the daemon scan, which would hide an edit that it missed.
+    // The diff comes last because it makes the daemon rescan its files, which would hide an edit
+    // that the daemon had missed.
     assertThat(diff(clean.get(0), current)).as("differences from version %d", current).isEmpty();
     assertAtRest(current, refused);
   }
@@ -178,7 +184,10 @@ final class EditOracle {
         : !Files.exists(sets.files(member).resolve(edit.path()));
   }
 
-  /** The member lacks the content, so a version that has it shows it as a removed line. */
+  /**
+   * Returns whether a fully reloaded version of this round contained the write. The member no
+   * longer has that content, so a diff against such a version shows the content as a removed line.
+   */
   private boolean wasInProvenVersion(DaemonMember member, UserEdit write) throws IOException {
     for (JsonNode version : newVersions(member)) {
       if (version.path("state").asText().equals("proven")) {
@@ -193,7 +202,10 @@ final class EditOracle {
     return false;
   }
 
-  /** The paths of byte-equal copies on any member, as the daemons see them. */
+  /**
+   * Returns the paths, as the daemons see them, of all conflict copies on any member that contain
+   * exactly this write.
+   */
   private List<String> copiesOf(UserEdit write) throws IOException {
     List<String> copies = new ArrayList<>();
     for (DaemonMember member : members) {

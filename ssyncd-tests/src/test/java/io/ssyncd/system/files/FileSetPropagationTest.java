@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What of a directory reaches the other members, and what leaves no host. */
+/**
+ * Tests which changes in a file set's directory are replicated to the other members, and which are
+ * ignored or rejected.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetPropagationTest {
@@ -50,7 +53,10 @@ class FileSetPropagationTest {
     }
   }
 
-  /** The newest version, whatever became of it. */
+  /**
+   * Returns the newest version in the file set's history, even if that version was rejected or
+   * rolled back.
+   */
   private static JsonNode newestVersion() {
     JsonNode history =
         FileSetTestCluster.json(
@@ -58,7 +64,10 @@ class FileSetPropagationTest {
     return history.path("versions").path(0);
   }
 
-  /** Were a member to publish what it was sent, there would be more versions than edits. */
+  /**
+   * If a member republished the files that it received, the history would have more versions than
+   * edits.
+   */
   @Test
   void editOnAnyMemberReplicatesToAllAndIsNotRepublished() throws Exception {
     for (DaemonMember author : members) {
@@ -109,7 +118,10 @@ class FileSetPropagationTest {
     Files.delete(own);
   }
 
-  /** HAProxy's files name certificates absolutely: the check has to find the new ones there. */
+  /**
+   * HAProxy configurations refer to certificates by absolute path, so the check command must see
+   * the new files at those paths.
+   */
   @Test
   void checkCommandSeesNewFilesAtTheirLivePath() throws Exception {
     DaemonMember author = members.get(0);
@@ -156,13 +168,18 @@ class FileSetPropagationTest {
     sets.awaitEverywhere("slow", "half and half");
   }
 
-  /** The kernel remembers 16,384 changes, and Java 512 of a directory. */
+  /**
+   * The kernel queues at most 16,384 inotify events, and Java queues at most 512 for each
+   * directory.
+   */
   @Test
   void noChangeIsLostWhenTheInotifyQueueOverflows() throws Exception {
     DaemonMember author = members.get(1);
     Path many = Files.createDirectory(sets.files(author).resolve("many"));
     sets.edit(author, "main", "before the flood");
-    sets.awaitEverywhere("main", "before the flood"); // so the directory is watched
+    // The daemon now watches the new directory. Suspend the daemon so that its event queue
+    // overflows.
+    sets.awaitEverywhere("main", "before the flood");
     author.suspend();
     try {
       for (String text : List.of("1", "2", "3")) {

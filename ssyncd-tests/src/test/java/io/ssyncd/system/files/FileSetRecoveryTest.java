@@ -19,7 +19,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What happens on ordinary days: no edit is gone, and no two versions are live. */
+/**
+ * Tests that file sets recover from common operating mistakes without losing an edit or leaving
+ * members on different versions.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetRecoveryTest {
@@ -47,7 +50,10 @@ class FileSetRecoveryTest {
     }
   }
 
-  /** As {@code rsync --delete} does it, and {@code git clean}. */
+  /**
+   * Deployments with {@code rsync --delete} or {@code git clean} delete the {@code .ssyncd}
+   * directory.
+   */
   @Test
   void editIsPublishedAfterDeploymentDeletesTheMetadataDirectory() throws Exception {
     DaemonMember author = members.get(0);
@@ -77,7 +83,9 @@ class FileSetRecoveryTest {
     assertThat(sets.awaitEverywhere("main", "better")).containsKey("kept");
   }
 
-  /** Its old files are no edit of the new ones. */
+  /**
+   * The member that reverted its edit must not treat its old files as an edit of the new version.
+   */
   @Test
   void editRevertedOnOneMemberCanLaterBePublishedByAnother() throws Exception {
     DaemonMember first = members.get(0);

@@ -25,9 +25,9 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * Three balancers that hold the set {@value #SET}, each in namespaces of its own where its
- * directory is at the same path as those of the others. What its check and its reload do is said by
- * files of each host, see {@link CheckAndReloadControl}. Needs root.
+ * A test cluster, by default of three balancers, that replicates the file set {@value #SET}. Each
+ * member runs in its own namespaces and sees its private directory at the same path. {@link
+ * CheckAndReloadControl} controls the check and reload scripts. Requires root.
  */
 final class FileSetTestCluster implements AutoCloseable {
   static final String SET = "web";
@@ -45,15 +45,15 @@ final class FileSetTestCluster implements AutoCloseable {
     this.cluster = cluster;
   }
 
-  /** Starts one, whose set has no version yet. */
+  /** Starts a cluster of three balancers whose file set has no version yet. */
   static FileSetTestCluster start(Path dir, String... fileSetSettings) throws Exception {
     return of(dir, List.of("lb1", "lb2", "lb3"), fileSetSettings);
   }
 
   /**
-   * Starts one of other members.
+   * Starts a cluster with the given members.
    *
-   * @param names those that begin with w are witnesses
+   * @param names the member names; names that begin with "w" denote witnesses
    */
   static FileSetTestCluster of(Path dir, List<String> names, String... fileSetSettings)
       throws Exception {
@@ -111,7 +111,10 @@ final class FileSetTestCluster implements AutoCloseable {
     }
   }
 
-  /** Whom all that run follow; it need not collect anything. */
+  /**
+   * Waits until all running members agree on a leader, and returns that leader. Its promotion may
+   * be unfinished.
+   */
   DaemonMember awaitLeader() {
     return cluster.await(
         "a leader known to all",
@@ -129,30 +132,31 @@ final class FileSetTestCluster implements AutoCloseable {
         });
   }
 
-  /** The members that do not lead. */
+  /** Waits for a leader and returns all other members. */
   List<DaemonMember> followers() {
     DaemonMember leader = awaitLeader();
     return cluster.members().stream().filter(member -> member != leader).toList();
   }
 
-  /** What its check and its reload are to do. */
+  /** Returns the control for the member's check and reload scripts. */
   CheckAndReloadControl gate(DaemonMember member) {
     return new CheckAndReloadControl(CheckAndReloadControl.controlDirectoryOf(dir, member.name()));
   }
 
   /**
-   * Which members' services have read which text of {@code main}, in the order in which they did.
+   * Returns one line for each successful reload, in order, with the member's name and the contents
+   * of its file {@code main}.
    */
   List<String> reloads() throws IOException {
     return CheckAndReloadControl.reloads(dir);
   }
 
-  /** Brings the service address to a member. */
+  /** Adds the VIP to the member's network namespace. */
   void assignVip(DaemonMember member) throws IOException, InterruptedException {
     network.namespaces().get(cluster.members().indexOf(member)).addAddress(VIP);
   }
 
-  /** A file of its host's own in the place of that which all have here. */
+  /** Bind-mounts a file over the path {@code at}, visible only to the given member. */
   void bindMountOn(DaemonMember member, Path file, Path at)
       throws IOException, InterruptedException {
     network.namespaces().get(cluster.members().indexOf(member)).mountPrivateDirectory(file, at);
@@ -163,19 +167,17 @@ final class FileSetTestCluster implements AutoCloseable {
     network.setLinkUp(network.namespaces().get(cluster.members().indexOf(member)), connected);
   }
 
-  // ---- files ----
-
-  /** Its own directory of the set, as this process sees it. */
+  /** Returns the member's private file set directory, as seen by the test process. */
   Path files(DaemonMember member) {
     return dir.resolve(member.name() + "." + SET);
   }
 
-  /** Where the set is for all members. */
+  /** Returns the path at which every daemon sees its own file set directory. */
   Path path() {
     return dir.resolve(SET);
   }
 
-  /** As an editor does: another file takes the place of the old one. */
+  /** Replaces a file by writing a temporary file and renaming it, as an editor does. */
   void edit(DaemonMember member, String file, String text) throws IOException {
     Path whole = Files.writeString(files(member).resolve(".#" + file), text);
     Files.move(
@@ -185,14 +187,19 @@ final class FileSetTestCluster implements AutoCloseable {
         StandardCopyOption.REPLACE_EXISTING);
   }
 
-  /** {@code files write} of a member. */
+  /**
+   * Publishes the member's files with {@code ssyncdctl files write} and the given extra arguments.
+   */
   ExternalCommand.Result write(DaemonMember member, String... more) {
     List<String> words = new ArrayList<>(List.of("-o", "json", "files", "write", SET));
     words.addAll(List.of(more));
     return member.runCtl(words.toArray(String[]::new));
   }
 
-  /** Everything of a member's set but what is ssyncd's: types, modes, owners and contents. */
+  /**
+   * Returns the type, mode, owner and content hash of each entry in the member's file set,
+   * excluding {@code .ssyncd}.
+   */
   SortedMap<String, String> tree(DaemonMember member) {
     try {
       return DirectoryTreeReader.read(files(member));
@@ -201,12 +208,15 @@ final class FileSetTestCluster implements AutoCloseable {
     }
   }
 
-  /** Waits until all that run have this text in a file, are equal, and say so; returns the tree. */
+  /**
+   * Waits until all running balancers have the given text in the file, have identical trees, and
+   * report being in sync. Returns the tree.
+   */
   SortedMap<String, String> awaitEverywhere(String file, String text) {
     return awaitEverywhereIgnoring("", file, text);
   }
 
-  /** The same, whatever there is of one more file. */
+  /** Like {@link #awaitEverywhere}, but excludes the file {@code other} from the comparison. */
   SortedMap<String, String> awaitEverywhereIgnoring(String other, String file, String text) {
     cluster.awaitThat(
         file + " is " + text + " on all members, which are equal",
@@ -219,13 +229,16 @@ final class FileSetTestCluster implements AutoCloseable {
     return without(other, runningBalancers().get(0));
   }
 
-  /** Also nothing is on its way: a gate would hold the wrong version. */
+  /**
+   * Returns whether the member is in sync and no version is in progress. A test that blocks a
+   * script would otherwise block the wrong version.
+   */
   private static boolean isQuiescent(DaemonMember member) {
     JsonNode status = status(member);
     return status.path("equal").asBoolean() && status.path("coming").isNull();
   }
 
-  /** The texts of what a member has put aside. */
+  /** Returns the contents of the member's conflict copies. */
   List<String> conflictCopyTexts(DaemonMember member) throws IOException {
     Path aside = files(member).resolve(".ssyncd/aside");
     return Files.exists(aside) ? DirectoryFileListing.texts(aside) : List.of();
@@ -241,17 +254,23 @@ final class FileSetTestCluster implements AutoCloseable {
     return cluster.running().stream().filter(member -> !member.name().startsWith("w")).toList();
   }
 
-  /** A file's text; empty if it is not there. */
+  /**
+   * Returns the contents of a file in the member's file set, or an empty string if the file is
+   * missing.
+   */
   String text(DaemonMember member, String file) {
     try {
       Path there = files(member).resolve(file);
       return Files.exists(there) ? Files.readString(there) : "";
     } catch (IOException e) {
-      return ""; // it went that moment
+      return ""; // The file was deleted after the existence check.
     }
   }
 
-  /** The set's part of {@code files status}. */
+  /**
+   * Returns the file set's section of {@code files status}, or a missing node if the daemon does
+   * not respond.
+   */
   static JsonNode status(DaemonMember member) {
     try {
       return member
@@ -260,7 +279,7 @@ final class FileSetTestCluster implements AutoCloseable {
           .path("sets")
           .path(0);
     } catch (IOException e) {
-      return MissingNode.getInstance(); // it starts, or ends
+      return MissingNode.getInstance(); // The daemon is starting or stopping.
     }
   }
 

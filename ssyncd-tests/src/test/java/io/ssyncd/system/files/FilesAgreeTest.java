@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A version goes live on all members that answer, or on none. */
+/** Tests that a file set version takes effect either on all reachable members or on none. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesAgreeTest {
@@ -32,10 +32,12 @@ class FilesAgreeTest {
   private static FileSetTestCluster sets;
   private static List<DaemonMember> members;
 
-  /** The one that traffic comes to. */
   private static DaemonMember vipHolder;
 
-  /** What is live when a test begins, and what it writes then. */
+  /**
+   * The contents of the file {@code main} when a test begins. The test replaces them with {@code
+   * second}.
+   */
   private String first;
 
   private String second;
@@ -66,14 +68,20 @@ class FilesAgreeTest {
     }
   }
 
-  /** Another directory with the next text. */
+  /**
+   * Creates a directory outside the file set that holds the next version, for use with {@code
+   * --from}.
+   */
   private String createSourceDirectory() throws IOException {
     Path from = Files.createDirectories(dir.resolve("from"));
     Files.writeString(from.resolve("main"), second);
     return from.toString();
   }
 
-  /** Also the author's, who has not edited them. */
+  /**
+   * The files of the publishing member stay unchanged too, because it publishes from another
+   * directory.
+   */
   @Test
   void versionRejectedByOneMemberChangesNoFileOnAnyMember() throws Exception {
     sets.gate(members.get(2)).set("refuses");
@@ -110,7 +118,10 @@ class FilesAgreeTest {
     assertThat(membersThatReloaded(second)).last().isEqualTo(vipHolder.name());
   }
 
-  /** Who has read a text, in the order in which they did. */
+  /**
+   * Returns the members that reloaded with the given text in the file {@code main}, in reload
+   * order.
+   */
   private List<String> membersThatReloaded(String text) {
     try {
       return sets.reloads().stream()
@@ -122,7 +133,10 @@ class FilesAgreeTest {
     }
   }
 
-  /** The first that reloads succeeds, the second fails, and the one with the address is spared. */
+  /**
+   * The first member's reload succeeds and the second member's fails, so the VIP holder never loads
+   * the bad version.
+   */
   @Test
   void failedReloadRollsBackAllMembersBeforeTheVipHolderReloads() throws Exception {
     DaemonMember one = members.get(0);
@@ -166,7 +180,10 @@ class FilesAgreeTest {
     }
   }
 
-  /** Both are kept: the second one's edit on its host, and it is told where. */
+  /**
+   * Neither edit is lost: the losing member keeps its edit as a conflict copy, and {@code status}
+   * reports the copy's path.
+   */
   @Test
   void concurrentEditsOfOneFileKeepTheLosingEditAsConflictCopy() throws Exception {
     sets.gate(members.get(0)).set("hold-checks");
@@ -231,7 +248,10 @@ class FilesAgreeTest {
     }
   }
 
-  /** The second step reaches one member while the first is still on its way there. */
+  /**
+   * A deployment makes its second edit on one member while that member is still processing the
+   * first edit.
+   */
   @Test
   void successiveEditsAppliedOnSeveralMembersCauseNoConflict() throws Exception {
     DaemonMember author = members.get(0);

@@ -28,7 +28,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Whatever dies, all that answer are equal afterwards, and nothing is lost. */
+/**
+ * Tests that all reachable members converge on the same files, without losing an edit, after
+ * crashes and partitions.
+ */
 @Tag("share-6")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesFaultTest {
@@ -38,7 +41,10 @@ class FilesFaultTest {
   private static FileSetTestCluster sets;
   private static List<DaemonMember> members;
 
-  /** What is live when a test begins, and what it writes then. */
+  /**
+   * The contents of the file {@code main} when a test begins. The test replaces them with {@code
+   * second}.
+   */
   private String first;
 
   private String second;
@@ -62,7 +68,7 @@ class FilesFaultTest {
     sets.awaitEverywhere("main", first);
   }
 
-  /** One that failed leaves nothing held for the next. */
+  /** Unblocks all scripts, so that a failed test does not block the next test. */
   @AfterEach
   void releaseBlockedCommands() {
     members.forEach(member -> sets.gate(member).releaseBlockedCommands());
@@ -75,7 +81,7 @@ class FilesFaultTest {
     }
   }
 
-  /** {@code kill -9} while its check runs, or its service reloads. */
+  /** Kills a member with SIGKILL while its check or reload script is running. */
   @ParameterizedTest
   @CsvSource({
     "leader, checks",
@@ -98,7 +104,8 @@ class FilesFaultTest {
     victim.kill();
     sets.gate(victim).releaseBlockedCommands();
     sets.gate(victim).unset(step);
-    // What it left behind is what it started again with: two go on meanwhile, or wait for it.
+    // Restart the member with the state that the kill left. Meanwhile, the other two members either
+    // continue or wait for it.
     victim.start();
 
     SortedMap<String, String> tree = sets.awaitEverywhere("main", second);
@@ -113,7 +120,7 @@ class FilesFaultTest {
     };
   }
 
-  /** The author is killed while another member fetches from it. */
+  /** Kills a member while file contents are being fetched from the member that published them. */
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
   void convergesAfterMemberIsKilledDuringFileTransfer(String who) throws Exception {
@@ -123,7 +130,8 @@ class FilesFaultTest {
         (victim == author ? member("other") : victim).dataDirectory().resolve("files/blobs");
     Path many = Files.createDirectory(dir.resolve("many-of-" + who));
     for (int i = 0; i < MANY; i++) {
-      int bytes = i % 2 == 0 ? 40_000 : 70_000; // into a pack, and into a file of its own
+      // The smaller files are stored in a shared pack file, and the larger files as separate blobs.
+      int bytes = i % 2 == 0 ? 40_000 : 70_000;
       Files.writeString(many.resolve("f" + i), first + i + " ".repeat(bytes));
     }
     Set<String> before = names(blobs);
@@ -137,7 +145,10 @@ class FilesFaultTest {
     assertThat(sets.awaitEverywhere("main", second)).hasSize(MANY + 3);
   }
 
-  /** It is held where it notes the version as live: nobody reads the pipe that it finds there. */
+  /**
+   * A named pipe without a reader blocks the member at the point where it records the new version
+   * as live.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
   void convergesAfterMemberIsKilledWhileInstallingAVersion(String who) throws Exception {
@@ -190,7 +201,7 @@ class FilesFaultTest {
     }
   }
 
-  /** As when its disk is not mounted at boot: the directory is there, and nothing in it. */
+  /** Simulates a disk that is not mounted at boot: the file set's directory exists but is empty. */
   @Test
   void emptiedDirectoryIsPublishedOnlyWithForce() throws Exception {
     DaemonMember odd = members.get(1);
@@ -200,7 +211,8 @@ class FilesFaultTest {
     SortedMap<String, String> tree = sets.awaitEverywhere("main", first);
     assertThat(tree).containsOnlyKeys("main", "kept");
 
-    // While it runs that is an edit which lacks more than half: nobody takes it unasked.
+    // While the daemon runs, deleting more than half of the files is an edit that needs --force to
+    // be published.
     deleteAllExcept(sets.files(odd), ".ssyncd");
     sets.cluster.awaitThat("it says so", () -> odd.hasWarning("files-shrunk"));
     assertThat(members.get(0)).matches(other -> sets.tree(other).equals(tree));
@@ -215,7 +227,10 @@ class FilesFaultTest {
     return sets.tree(member).isEmpty();
   }
 
-  /** Deletes all that is in a directory, but for one name. */
+  /**
+   * Deletes everything in a directory except the entry named {@code but}. An empty name keeps
+   * nothing.
+   */
   private static void deleteAllExcept(Path directory, String but) throws IOException {
     try (Stream<Path> all = Files.walk(directory)) {
       for (Path one : all.sorted(Comparator.reverseOrder()).toList()) {
@@ -238,7 +253,8 @@ class FilesFaultTest {
   }
 
   /**
-   * Its own edits were made without the others: they are kept, and the cluster's version counts.
+   * The cluster's version wins over edits made during the partition, and those edits are kept as
+   * conflict copies.
    */
   @Test
   void reconnectedMemberAdoptsClusterVersionAndKeepsConflictCopy() throws Exception {
@@ -264,8 +280,9 @@ class FilesFaultTest {
 
   @Test
   void withoutQuorumPublishingFailsButLastKnownVersionCanBeRestored() throws Exception {
-    DaemonMember left =
-        sets.awaitLeader(); // whose log takes the edit, and may commit it afterwards
+    // Keep the leader running, because its log accepts the edit and may commit it after the quorum
+    // returns.
+    DaemonMember left = sets.awaitLeader();
     sets.followers().forEach(DaemonMember::kill);
     sets.edit(left, "main", "broken by hand");
     assertThat(sets.write(left).exit()).isEqualTo(75);

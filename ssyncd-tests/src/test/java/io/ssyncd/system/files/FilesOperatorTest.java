@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What operators do with sets that wait for their word. */
+/**
+ * Tests the operator's {@code files} commands on a file set that is published manually ({@code
+ * collect = by-hand}).
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesOperatorTest {
@@ -48,7 +51,10 @@ class FilesOperatorTest {
     }
   }
 
-  /** Runs a verb and holds its document against the manual. */
+  /**
+   * Runs a {@code files} subcommand, and checks its exit code and that its JSON output matches the
+   * manual.
+   */
   private static JsonNode runAndCheckSchema(
       DaemonMember on, int exit, String verb, String... words) {
     List<String> all = new ArrayList<>(List.of("-o", "json", "files", verb));
@@ -90,7 +96,10 @@ class FilesOperatorTest {
     JsonSchema.of("status").check(FileSetTestCluster.json(one.runCtl("-o", "json", "status")));
   }
 
-  /** With its size and its time as they were, so that only reading it again tells. */
+  /**
+   * The file keeps its size and modification time, so only rereading its contents reveals the
+   * change.
+   */
   @Test
   void verifyDetectsChangedContentWithUnchangedSizeAndTimestamp() throws Exception {
     sets.edit(one, "main", "good");

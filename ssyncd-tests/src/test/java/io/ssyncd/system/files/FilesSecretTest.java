@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two balancers and a witness. */
+/**
+ * Tests that private files stay out of logs and off witnesses. Also covers a witness's
+ * configuration reload and the transfer of a large file set.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesSecretTest {
@@ -47,11 +50,15 @@ class FilesSecretTest {
     }
   }
 
-  /** The log, its snapshots and what the witness has are read by more people than the keys are. */
+  /**
+   * More people can read the Raft log, its snapshots and a witness's disk than can read the private
+   * keys.
+   */
   @Test
   void privateKeyNeverAppearsInLogsOrOnAWitness() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
-    // What is in a directory that its owner alone may enter is private with all in it.
+    // Make the parent directory world-readable, because ssyncd treats everything below an
+    // owner-only directory as private.
     Path unused = Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     try (FileSetTestCluster sets = FileSetTestCluster.of(dir, List.of("lb1", "lb2", "w1"))) {
       DaemonMember one = sets.cluster.member("lb1");
@@ -91,7 +98,7 @@ class FilesSecretTest {
     }
   }
 
-  /** 100 MB in pieces that leave room for heartbeats: nobody is elected meanwhile. */
+  /** The 100 MB are transferred in chunks, so that Raft heartbeats still get through. */
   @Test
   @Tag("share-8")
   void transferringLargeFileSetToAMemberCausesNoElection() throws Exception {

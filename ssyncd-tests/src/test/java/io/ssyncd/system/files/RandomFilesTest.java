@@ -53,7 +53,10 @@ class RandomFilesTest {
   private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);
   private static final Duration POLL = Duration.ofMillis(100);
 
-  /** A refused edit can prevent the switch that a kill waits for. The kill then comes anyway. */
+  /**
+   * How long a planned kill waits for the member to start installing a version. A rejected edit can
+   * prevent the installation, and the member is then killed anyway.
+   */
   private static final Duration SWITCH_TIMEOUT = Duration.ofSeconds(5);
 
   private static final String CHECK =
@@ -64,7 +67,10 @@ class RandomFilesTest {
       if [ "$left" = "$right" ]; then echo "%2$s $left"; exit 1; fi
       """;
 
-  /** Logs each failure, and each tree that should never have reached the service. */
+  /**
+   * A reload script that logs each injected failure, and each invalid set of files that the check
+   * should have rejected.
+   */
   private static final String RELOAD =
       """
       #!/bin/sh
@@ -115,7 +121,8 @@ class RandomFilesTest {
   }
 
   @Test
-  @Timeout(value = 1, unit = TimeUnit.DAYS) // Each wait has its own limit.
+  // The overall timeout is generous because each wait in this test has its own timeout.
+  @Timeout(value = 1, unit = TimeUnit.DAYS)
   void everyFinalEditIsPublishedOrPreservedAndReported() throws Exception {
     log.info("-Dssyncd.seed={} -Dssyncd.rounds={}", SEED, ROUNDS);
     Random random = new Random(SEED);
@@ -185,7 +192,10 @@ class RandomFilesTest {
     count("edits without a daemon", member.isAlive() ? 0 : 1);
   }
 
-  /** The journal exists from the start of a switch to its end. */
+  /**
+   * Applies the edits and kills the victim while it installs a version. The file {@code
+   * .ssyncd/journal} exists for the duration of an installation.
+   */
   private void editAndKillInSwitch(List<RoundPlan.Step> steps, DaemonMember victim)
       throws Exception {
     Path journal = sets.files(victim).resolve(".ssyncd/journal");
@@ -260,7 +270,10 @@ class RandomFilesTest {
     }
   }
 
-  /** Checks the state that a port clash leaves, then corrects the edits that are still refused. */
+  /**
+   * Verifies the cluster's state after two edits configured the same port, then corrects the edits
+   * that the check still rejects.
+   */
   private void repairFrontends() throws Exception {
     List<DaemonMember> refused =
         eventually(

@@ -11,10 +11,12 @@ import java.util.Random;
  * the number of the round, never on the state of the cluster.
  */
 final class RoundPlan {
-  /** The check refuses a tree in which these two files name the same port. */
+  /** The file set's check script fails if these two files name the same port. */
   static final List<String> FRONTENDS = List.of("frontends/left", "frontends/right");
 
-  /** {@code site} is sometimes a file and sometimes a directory. */
+  /**
+   * The paths that random edits modify. {@code site} is sometimes a file and sometimes a directory.
+   */
   static final List<String> FILES =
       List.of(
           "main.cfg",
@@ -33,7 +35,7 @@ final class RoundPlan {
   private static final List<Crash> FIRST_CRASHES =
       List.of(Crash.NONE, Crash.NONE, Crash.NONE, Crash.NONE, Crash.KILL_IN_SWITCH, Crash.KILL);
 
-  /** Long enough for an earlier edit to settle and go live. */
+  /** The longest pause between edits. It is long enough for the previous edit to be published. */
   private static final int MAX_PAUSE_MS = 600;
 
   /** What happens to the daemon of {@link #victim}. It is started again after the last edit. */
@@ -46,14 +48,19 @@ final class RoundPlan {
     OUTAGE
   }
 
-  /** How the service objects to the edits. */
+  /**
+   * The way in which the simulated service's check or reload script rejects the edits of a round.
+   */
   enum Objection {
     NONE,
     /** The next reload on {@link #survivor} fails. */
     FAILING_RELOAD,
     /** Two edits give both {@link #FRONTENDS} the same port. Each is valid without the other. */
     PORT_CLASH,
-    /** The same on one member while the others make no edits, so that nothing replaces it. */
+    /**
+     * One member gives both {@link #FRONTENDS} the same port. The other members make no edits, so
+     * no new version replaces those files.
+     */
     LOCAL_PORT_CLASH;
 
     boolean isPortClash() {
@@ -76,7 +83,10 @@ final class RoundPlan {
   private final Random random;
   private int contents;
 
-  /** Rounds count from 1. The first ones have fixed faults, so that a short run covers them. */
+  /**
+   * Draws the plan for a round, counted from 1. The first rounds have fixed faults, so that a short
+   * run covers those faults.
+   */
   RoundPlan(int round, List<String> members, Random random) {
     this.round = round;
     this.random = random;
@@ -88,8 +98,8 @@ final class RoundPlan {
     survivor = order.get(1);
     pauseBeforeCrashMs = random.nextInt(MAX_PAUSE_MS);
 
-    // The clash comes first and without a pause. No check can protect a reload from an edit that
-    // is made after the check.
+    // The conflicting port edits come first and without a pause, because the check script cannot
+    // protect a reload from an edit made after the check.
     if (objection.isPortClash()) {
       for (String path : FRONTENDS) {
         beforeCrash.add(new Step(0, write(pick(authors), path, round + " " + newContent())));
@@ -145,11 +155,13 @@ final class RoundPlan {
   private List<UserEdit> drawEdits() {
     String path = pick(FILES);
     int percent = random.nextInt(100);
-    if (percent < 15) { // A playbook writes the same content on every member.
+    // Simulate configuration management that writes the same content on every member.
+    if (percent < 15) {
       String content = newContent();
       return shuffled(authors).stream().map(member -> write(member, path, content)).toList();
     }
-    if (percent < 25) { // Two users disagree.
+    // Simulate two users who write different contents to the same file on different members.
+    if (percent < 25) {
       return shuffled(authors).stream()
           .limit(2)
           .map(member -> write(member, path, newContent()))

@@ -1,4 +1,7 @@
-/** File sets of real daemons, each on a balancer of its own. */
+/**
+ * System tests of file set replication between real daemons, each in its own namespaces. Start with
+ * {@link FileSetPropagationTest}.
+ */
 @NullMarked
 package io.ssyncd.system.files;
 

@@ -22,10 +22,11 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 
-/** Of how code is written; {@link HouseRulesTest} checks them. */
+/** ArchUnit rules for coding conventions. {@link HouseRulesTest} runs them. */
 final class CodingRules {
   /**
-   * Every package of the product; a module that is not on this test's class path is missed here.
+   * The packages that must be among the analyzed classes. This list detects a module that is
+   * missing from the test class path.
    */
   private static final String[] PACKAGES = {
     "io.ssyncd.session",
@@ -74,8 +75,8 @@ final class CodingRules {
           .should(ACCESS_STANDARD_STREAMS);
 
   /**
-   * {@code SecretRedactor} decides who is shown the key of a record, and whose text is compared
-   * with it.
+   * Session keys are secrets. Control handlers must go through {@code SecretRedactor}, which
+   * decides which callers may see or search for a key.
    */
   @ArchTest
   static final ArchRule controlHandlersDoNotReadRecordKeysDirectly =
@@ -95,7 +96,10 @@ final class CodingRules {
                               "(Http|Opaque)Key\\.key|SessionKey\\.order|EndpointFactory\\.identityOf"
                                   + "|RecordJsonConverter\\.(recordToJson|keyToJson|identityFields|keyAlias)")));
 
-  /** The test kit and the benchmarks are not part of the product. */
+  /**
+   * The test kit and the benchmarks are exempt from this rule because they are not part of the
+   * product.
+   */
   @ArchTest
   static final ArchRule onlyProcessLauncherStartsPrograms =
       noClasses()
@@ -142,7 +146,10 @@ final class CodingRules {
             "ZfsPreservedCopies");
   }
 
-  /** The simulator, the test kit and the benchmarks are not part of the product. */
+  /**
+   * The Pound simulator, the test kit and the benchmarks are exempt from this rule because they are
+   * not part of the product.
+   */
   @ArchTest
   static final ArchRule threadsAreCreatedInOneClass =
       noClasses()

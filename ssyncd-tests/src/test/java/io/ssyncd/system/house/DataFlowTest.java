@@ -14,7 +14,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** {@code docs/internals/code-tour.md} names classes that are there, and none twice on one way. */
+/**
+ * Checks that every class named in {@code docs/internals/code-tour.md} exists and appears at most
+ * once in each section.
+ */
 class DataFlowTest {
   private static final Pattern STEP = Pattern.compile("(?m)^\\| `([\\w.]+)` \\| `(\\w+)` \\|");
   private static final Path TOP = Path.of("").toAbsolutePath().getParent();

@@ -29,7 +29,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Of what may use what; {@link HouseRulesTest} checks them. */
+/**
+ * ArchUnit rules for the allowed dependencies between packages. {@link HouseRulesTest} runs them.
+ */
 final class DependencyRules {
   private static final String OURS = "io.ssyncd..";
   private static final String SESSION = "io.ssyncd.session..";
@@ -50,7 +52,10 @@ final class DependencyRules {
   };
   private static final String[] MEASURING = {"io.ssyncd.bench..", "io.ssyncd.testkit.."};
 
-  /** What the face of a node, {@link SyncNode}, joins: each uses those before it alone. */
+  /**
+   * The packages behind the {@link SyncNode} facade, lowest layer first. Each package may depend
+   * only on those listed before it.
+   */
   private static final List<String> NODE_LAYERS =
       List.of(
           "io.ssyncd.node",
@@ -71,12 +76,18 @@ final class DependencyRules {
           "io.ssyncd.node.status",
           "io.ssyncd.node.lifecycle");
 
-  /** How many of the first parts other modules may use. */
+  /**
+   * The number of leading packages in {@link #NODE_LAYERS} that code outside the node packages may
+   * use.
+   */
   private static final int PUBLIC_LAYER_COUNT = 4;
 
   private static final int MAX_FILES_PER_PACKAGE = 40;
 
-  /** The pair of old daemons, and the old tool: gone one day. */
+  /**
+   * The packages for compatibility with the C++ ssyncd and its control tool. They are isolated so
+   * that they can be removed later.
+   */
   private static final String[] LEGACY_PACKAGES = {
     "io.ssyncd.source.pair..",
     "io.ssyncd.sink.pair..",
@@ -86,7 +97,7 @@ final class DependencyRules {
 
   private static final String[] JNR = {"jnr..", "com.kenai.."};
 
-  /** What any package may use: the JDK and the annotations. */
+  /** The packages that any code may use: the JDK and the nullness annotations. */
   private static final String[] PLAIN = {"java..", "javax..", "jdk..", "org.jspecify.."};
 
   @ArchTest
@@ -154,7 +165,9 @@ final class DependencyRules {
   static final ArchRule sinksUseOnlyTheLibraryAndSources =
       dependsOnlyOn(SINKS, SOURCES, SESSION, TABLE, LOG, NODE);
 
-  /** The log's side of a file set, and the disk's, know each other by their interfaces alone. */
+  /**
+   * The replication code and the disk code of file sets may use each other only through interfaces.
+   */
   @ArchTest
   static final ArchRule fileSetsUseOnlyTheLibrary =
       dependsOnlyOn(FILES, SESSION, LOG, TABLE, NODE, PROGRAM);
@@ -233,8 +246,8 @@ final class DependencyRules {
           .resideInAnyPackage("io.ssyncd.ctl..", MEASURING[0], MEASURING[1]);
 
   /**
-   * A kind of records is a plug-in: who keeps, brings or shows records asks them and their kind,
-   * and {@code RecordCodec} alone knows those of the first release by their types.
+   * Record kinds are plug-ins, so code that stores, replicates or displays records must not name a
+   * specific kind. Only {@code RecordCodec} may refer to the record types of the first release.
    */
   @ArchTest
   static final ArchRule genericCodeDoesNotReferToSpecificRecordKinds =
@@ -272,7 +285,10 @@ final class DependencyRules {
           .dependOnClassesThat()
           .resideInAnyPackage(JNR);
 
-  /** But for the face of a node, which joins all of its parts. */
+  /**
+   * The {@link SyncNode} facade is exempt from the cycle check because it wires all node packages
+   * together.
+   */
   @ArchTest
   static final ArchRule packagesFormNoCycles =
       slices()

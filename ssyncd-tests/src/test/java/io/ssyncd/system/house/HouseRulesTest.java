@@ -4,7 +4,10 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.junit.ArchTests;
 
-/** One class, for reading the product's takes longer than all rules. */
+/**
+ * Runs all ArchUnit rules from one test class, because importing the product's classes takes longer
+ * than checking the rules.
+ */
 @AnalyzeClasses(packages = "io.ssyncd", importOptions = ProductClasses.class)
 class HouseRulesTest {
   @ArchTest static final ArchTests DEPENDENCIES = ArchTests.in(DependencyRules.class);

@@ -15,9 +15,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A page that promises something names the tests that show it: they have to be there. */
+/** Checks that the tests which the docs cite as evidence for a guarantee exist. */
 class NamedTestsTest {
-  /** {@code `SomeTest`}, {@code `SomeTest#itsMethod`}, or {@code `#anotherMethod`} of the same. */
+  /**
+   * Matches a test reference in the docs: {@code `SomeTest`}, {@code `SomeTest#someMethod`}, or
+   * {@code `#otherMethod`} for the class named last.
+   */
   private static final Pattern NAMED =
       Pattern.compile("`([A-Z]\\w*(?:Test|Contract))?(?:#(\\w+)(\\*)?)?`");
 

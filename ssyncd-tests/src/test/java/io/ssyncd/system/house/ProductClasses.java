@@ -3,7 +3,7 @@ package io.ssyncd.system.house;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 
-/** What the rules look at: the classes we write for the product, no tests and nothing generated. */
+/** Selects the classes that the ArchUnit rules check, excluding tests and generated code. */
 final class ProductClasses implements ImportOption {
   private static final ImportOption NO_TESTS = new DoNotIncludeTests();
 

@@ -58,7 +58,10 @@ public final class PublicApi {
     signatures().forEach(System.out::println);
   }
 
-  /** The {@link PublicSignatures} of the library and of the plug-in types. */
+  /**
+   * Returns the {@link PublicSignatures} of the library's public packages and of the daemon types
+   * that plug-ins use.
+   */
   static SortedSet<String> signatures()
       throws IOException, URISyntaxException, ClassNotFoundException {
     SortedSet<String> signatures = new TreeSet<>();
@@ -77,7 +80,10 @@ public final class PublicApi {
     return PublicSignatures.of(Class.forName(name, false, PublicApi.class.getClassLoader()));
   }
 
-  /** For example, {@code Settings.files()} returns types of ssyncd-files, which may change. */
+  /**
+   * Returns whether a signature mentions a type outside the public API. For example, {@code
+   * Settings.files()} returns types of ssyncd-files, which may change.
+   */
   private static boolean namesInternalType(String signature) {
     return TYPE_NAME
         .matcher(signature)
@@ -100,7 +106,9 @@ public final class PublicApi {
     return names;
   }
 
-  /** The names of all classes in the same archive, or the same directory. */
+  /**
+   * Returns the names of all classes in the jar or class directory that contains the given class.
+   */
   private static List<String> classesInSameModule(Class<?> one)
       throws IOException, URISyntaxException {
     Path code = Path.of(one.getProtectionDomain().getCodeSource().getLocation().toURI());

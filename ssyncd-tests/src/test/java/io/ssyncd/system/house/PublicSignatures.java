@@ -18,11 +18,12 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * What a program outside can use of a type, one line each: what it is, its supertypes, permitted
- * types, constructors, methods and fields, its own and those it has from other types of ours. Types
- * are written with their generics, which determine the erased ones.
+ * Lists the public API of a type, one line for each item: its kind, supertypes, permitted subtypes,
+ * constructors, methods and fields, including members inherited from other ssyncd types. Types are
+ * written with their generics, which determine the erased types.
  *
- * <p>Lines with {@link #TO_IMPLEMENT} are what a program has to write that implements the type.
+ * <p>Lines that contain {@link #TO_IMPLEMENT} list the abstract methods that an implementer must
+ * provide.
  */
 final class PublicSignatures {
   static final String TO_IMPLEMENT = ": to implement ";
@@ -39,7 +40,9 @@ final class PublicSignatures {
     this.open = isOpen(type);
   }
 
-  /** The lines of a type; none if a program outside cannot name it. */
+  /**
+   * Returns the signature lines of a type, or an empty set if external code cannot access the type.
+   */
   static SortedSet<String> of(Class<?> type) {
     PublicSignatures signatures = new PublicSignatures(type);
     if (isReachable(type)) {
@@ -48,7 +51,10 @@ final class PublicSignatures {
     return signatures.lines;
   }
 
-  /** What a program written against a release would miss today, or have to implement besides. */
+  /**
+   * Returns the released signatures that were removed or changed, and the abstract methods that
+   * were added to released types.
+   */
   static SortedSet<String> findBreakingChanges(
       SortedSet<String> released, SortedSet<String> today) {
     SortedSet<String> breaks = new TreeSet<>();
@@ -108,7 +114,7 @@ final class PublicSignatures {
     return access(type.getModifiers()) + (inner ? "inner " : "") + kind;
   }
 
-  /** The type, and what it inherits from, as far as it is ours. */
+  /** Returns the type and all of its supertypes that belong to ssyncd. */
   private Set<Class<?>> withSupertypes() {
     Set<Class<?>> found = new LinkedHashSet<>(Set.of(type));
     for (Set<Class<?>> next = found; !next.isEmpty(); found.addAll(next)) {
@@ -128,7 +134,7 @@ final class PublicSignatures {
         Stream.ofNullable(of.getGenericSuperclass()), Stream.of(of.getGenericInterfaces()));
   }
 
-  /** A static method of an interface is called by the name of that interface only. */
+  /** Identifies static interface methods, which subtypes do not inherit. */
   private static boolean isStaticInterfaceMethod(Method method) {
     return method.getDeclaringClass().isInterface() && Modifier.isStatic(method.getModifiers());
   }
@@ -142,7 +148,8 @@ final class PublicSignatures {
   private String text(Executable called) {
     int modifiers = called.getModifiers();
     boolean made = called instanceof Constructor;
-    // Nobody but a subclass calls the constructor of an abstract class.
+    // Only a subclass can call the constructor of an abstract class, so that constructor counts as
+    // protected.
     boolean forSubclasses = made && Modifier.isAbstract(type.getModifiers());
     String returned =
         called instanceof Method method ? method.getGenericReturnType().getTypeName() + " " : "";
@@ -174,7 +181,10 @@ final class PublicSignatures {
         + constant(field);
   }
 
-  /** A compiler copies such values into the programs that use them. */
+  /**
+   * Returns " = value" for a constant field, or an empty string. The value is part of the API
+   * because the compiler inlines it into callers.
+   */
   private static String constant(Field field) {
     int both = Modifier.STATIC | Modifier.FINAL;
     boolean copied = field.getType().isPrimitive() || field.getType() == String.class;
@@ -224,7 +234,7 @@ final class PublicSignatures {
             : isReachable(around) && isUsable(type.getModifiers(), isOpen(around)));
   }
 
-  /** Whether a program outside can write a subtype. */
+  /** Returns whether external code can extend or implement the type. */
   private static boolean isOpen(Class<?> type) {
     return !type.isSealed()
         && !Modifier.isFinal(type.getModifiers())

@@ -9,9 +9,11 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** What counts as a signature, and what as a break. */
+/**
+ * Tests which signatures {@link PublicSignatures} lists, and which changes it reports as breaking.
+ */
 public class PublicSignaturesTest {
-  /** As a release had it. */
+  /** A sample interface with generics, a constant, an abstract method and a default method. */
   public interface Port<T extends Comparable<T>> extends Closeable {
     int MOST = 7;
 
@@ -20,7 +22,7 @@ public class PublicSignaturesTest {
     default void settle() {}
   }
 
-  /** Has what its hidden supertype offers. */
+  /** A sample public class that inherits a public method from a package-private superclass. */
   public static final class Open extends Hidden {
     Open(int value) {
       super(value);
@@ -39,10 +41,10 @@ public class PublicSignaturesTest {
     }
   }
 
-  /** Two in one. */
+  /** A sample record with two components. */
   public record Pair(String name, List<Integer> numbers) implements Either {}
 
-  /** One of those we know. */
+  /** A sample sealed interface with one permitted subtype. */
   public sealed interface Either permits Pair {}
 
   private static SortedSet<String> of(Class<?> type) {

@@ -1,4 +1,7 @@
-/** Rules of the house: which package may use which, checked on the compiled modules. */
+/**
+ * Checks of the project's conventions: package dependencies, coding rules, API compatibility and
+ * references in the docs. Start with {@link HouseRulesTest}.
+ */
 @NullMarked
 package io.ssyncd.system.house;
 

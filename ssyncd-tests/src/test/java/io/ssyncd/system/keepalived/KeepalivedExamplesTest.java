@@ -24,12 +24,18 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A real keepalived as deploy/keepalived and deploy/systemd say, on a host without a daemon. */
+/**
+ * Runs a real keepalived with the examples from deploy/keepalived and deploy/systemd, on a host
+ * without an ssyncd daemon.
+ */
 @Tag("long")
 class KeepalivedExamplesTest {
   private static final String FOLLOWS_LEADER = "vip-follows-leader.conf";
 
-  /** What the daemon is called here: others may run on this machine. */
+  /**
+   * A unique process name for keepalived to track, because other ssyncd daemons may run on this
+   * machine.
+   */
   private static final String NAME = "ssyncd" + ProcessHandle.current().pid();
 
   @TempDir Path dir;
@@ -58,7 +64,10 @@ class KeepalivedExamplesTest {
     return Files.readString(VipCluster.EXAMPLES.resolve(file)).replace("/run/ssyncd", run + "");
   }
 
-  /** As systemd does, by what the example's comment adds to keepalived's unit. */
+  /**
+   * Starts keepalived as systemd would, after running the ExecStartPre commands that the example's
+   * comment recommends.
+   */
   private void start(String example) throws IOException {
     String before = "#   ExecStartPre=";
     List<String> commands =
@@ -83,7 +92,10 @@ class KeepalivedExamplesTest {
         .contains("10.0.0.100");
   }
 
-  /** Without its directory the track file is left out, and a strict gate is none. */
+  /**
+   * If the track file's directory is missing at startup, keepalived ignores the track file and
+   * could take the VIP before the sessions are restored.
+   */
   @Test
   void freshlyBootedHostTakesNoVipUntilTrackFileAllowsIt() throws Exception {
     start(example(FOLLOWS_LEADER).replaceAll("(?s)track_process \\{.*?\\}", ""));
@@ -93,7 +105,10 @@ class KeepalivedExamplesTest {
     await().atMost(Duration.ofSeconds(30)).until(this::holdsVip);
   }
 
-  /** {@code ssyncd --check} on a busy host: its script is at it for long. */
+  /**
+   * On a busy host, the launcher script of {@code ssyncd --check} can run long enough for
+   * keepalived to notice its process.
+   */
   @Test
   void keepalivedDoesNotMistakeLauncherScriptForDaemon() throws Exception {
     Files.createDirectories(run);
@@ -104,7 +119,7 @@ class KeepalivedExamplesTest {
     Files.createSymbolicLink(dir.resolve("home/lib"), home.resolve("lib"));
     Files.copy(home.resolve("bin/ssyncd"), copy.resolve(NAME));
     assertThat(copy.resolve(NAME).toFile().setExecutable(true)).isTrue();
-    // Nobody writes there, so the script waits where it asks which Java this is.
+    // A named pipe without a writer blocks the launcher script when it reads the Java version.
     Path java = Files.createDirectories(dir.resolve("java/bin"));
     Files.copy(Path.of("/bin/true"), java.resolve("java"), StandardCopyOption.COPY_ATTRIBUTES);
     ExternalCommand.run(List.of("mkfifo", dir.resolve("java/release").toString())).assertSuccess();
@@ -119,7 +134,10 @@ class KeepalivedExamplesTest {
     }
   }
 
-  /** Units that come after each other start neither; what was advised once is still there. */
+  /**
+   * An ordering cycle would prevent both units from starting. The empty argument tests a previously
+   * recommended drop-in that hosts may still have.
+   */
   @ParameterizedTest
   @ValueSource(strings = {FOLLOWS_LEADER, "leadership-follows-vip.conf", ""})
   void systemdUnitsHaveNoOrderingCycle(String file) throws Exception {

@@ -16,8 +16,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Balancers with real keepaliveds, as an example under deploy/keepalived has them, and what they
- * look at: a process in the place of the daemon, and Pound's HTTP. Used by one thread.
+ * Balancers that run a real keepalived with an example from deploy/keepalived, but no ssyncd. A
+ * dummy process replaces the daemon, and a simulator replaces Pound's HTTP listener. Not
+ * thread-safe.
  */
 final class KeepalivedOnlyCluster implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -27,13 +28,13 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
   private final List<Host> hosts = new ArrayList<>();
   private final Process daemon;
 
-  /** A balancer. */
+  /** One balancer with its network namespace, keepalived, track file and simulated Pound. */
   record Host(
       NetworkNamespace namespace,
       KeepalivedProcess keepalived,
       Path track,
       PoundHttpSimulator pound) {
-    /** As the daemon does. */
+    /** Replaces the keepalived track file atomically, as the daemon does. */
     void writeTrackFile(int value) throws IOException {
       Path next = track.resolveSibling("next");
       Files.writeString(next, value + "\n");
@@ -49,13 +50,13 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
       }
     }
 
-    /** How often its keepalived said so. */
+    /** Returns the number of matches of a regular expression in this host's keepalived log. */
     int countLogMatches(String words) {
       return keepalived.readLog().split(words, -1).length - 1;
     }
   }
 
-  /** Started; the first has the highest priority. */
+  /** Creates and starts the balancers. The first balancer has the highest VRRP priority. */
   KeepalivedOnlyCluster(Path directory, String example, int count) throws Exception {
     this.directory = directory;
     String name = "ssyncd" + ProcessHandle.current().pid();
@@ -93,17 +94,20 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
     return hosts.get(number);
   }
 
-  /** How often any became master. */
+  /** Returns the total number of transitions to the VRRP MASTER state on all hosts. */
   int countMasterTransitions() {
     return countLogMatches("Entering MASTER STATE");
   }
 
-  /** How often any said so. */
+  /**
+   * Returns the total number of matches of a regular expression in the keepalived logs of all
+   * hosts.
+   */
   int countLogMatches(String words) {
     return hosts.stream().mapToInt(host -> host.countLogMatches(words)).sum();
   }
 
-  /** Waits until that one alone has the address. */
+  /** Waits until the given host is the only VIP holder. */
   void awaitVipOn(Host on) {
     await()
         .atMost(TIMEOUT)

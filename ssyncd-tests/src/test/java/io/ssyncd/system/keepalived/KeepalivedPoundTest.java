@@ -21,7 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A balancer whose Pound does not serve gives the address away while another one's does. */
+/**
+ * Tests that the VIP moves away from a balancer whose Pound is dead or hung, if another balancer's
+ * Pound works.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class KeepalivedPoundTest {
@@ -84,7 +87,10 @@ class KeepalivedPoundTest {
     assertFailoverOnDeadAndHungPound("leadership-follows-vip.conf", "promotion.follow-vip = true");
   }
 
-  /** keepalived decides there, whether a daemon runs or not. */
+  /**
+   * With leadership-follows-vip.conf, keepalived alone decides where the VIP goes, whether or not
+   * ssyncd runs.
+   */
   @Test
   void keepalivedWithoutDaemonMovesVipOncePerDeadOrHungPound() throws Exception {
     try (KeepalivedOnlyCluster two =
@@ -108,7 +114,8 @@ class KeepalivedPoundTest {
       await()
           .atMost(Duration.ofMinutes(1))
           .until(() -> second.countLogMatches("VRRP_Script.pound_answers. failed") > 0);
-      two.awaitVipOn(first); // the better one of two that do not serve
+      // Both Pounds now hang, so the VIP must stay on the host with the higher priority.
+      two.awaitVipOn(first);
       await().during(Duration.ofSeconds(5)).until(first::holdsVip);
       assertThat(two.countMasterTransitions()).as("no going to and fro").isEqualTo(moves + 1);
     }

@@ -31,8 +31,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Real keepalived, as deploy/keepalived configures it, on three balancers apart with real kernel
- * tables: the address waits for the sessions, or leadership follows the address.
+ * Runs three balancers in separate network namespaces, with real xt_recent tables and a real
+ * keepalived configured from deploy/keepalived. Tests both setups: the VIP moves only after
+ * sessions are restored, or leadership follows the VIP.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 class KeepalivedTest {
@@ -157,7 +158,10 @@ class KeepalivedTest {
     }
   }
 
-  /** The one that holds the address and collects, once all three are in sync. */
+  /**
+   * Returns the only VIP holder if it is the ingesting leader and all three members are in sync,
+   * otherwise empty.
+   */
   private Optional<DaemonMember> master() {
     List<DaemonMember> holders = balancers.vipHolders(cluster.members());
     boolean whole =
@@ -171,7 +175,8 @@ class KeepalivedTest {
   @Test
   @Tag("long")
   void leadershipFollowsVipButIgnoresFlapping() throws Exception {
-    // By its priority lb1; on a busy machine another may have been faster.
+    // The first VIP holder is normally lb1, which has the highest priority, but another member may
+    // be faster on a busy machine.
     DaemonMember first =
         start(
             "leadership-follows-vip.conf",
@@ -202,7 +207,7 @@ class KeepalivedTest {
         .isEqualTo(asked);
   }
 
-  /** How often a member asked for leadership, by its log. */
+  /** Returns the number of leadership requests in the member's log. */
   private static long leadershipRequestCount(DaemonMember member) {
     return member
         .output()
@@ -211,7 +216,10 @@ class KeepalivedTest {
         .count();
   }
 
-  /** By the priorities, as an operator does it. */
+  /**
+   * Moves the VIP to the member by changing the VRRP priorities and reloading keepalived, as an
+   * operator would.
+   */
   private void moveTo(DaemonMember member) {
     for (DaemonMember each : cluster.members()) {
       balancers.configure(each, each == member ? 103 : 50);
@@ -232,7 +240,10 @@ class KeepalivedTest {
                 .isPresent());
   }
 
-  /** By {@code vrrp_track_process}: what the daemon left in its track file is not believed. */
+  /**
+   * keepalived's {@code vrrp_track_process} detects the dead daemon and overrides the value left in
+   * the track file.
+   */
   @Test
   @Tag("long")
   void killedDaemonLosesVipDespiteStaleTrackFile() throws Exception {

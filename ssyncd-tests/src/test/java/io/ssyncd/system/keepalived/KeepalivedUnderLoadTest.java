@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Real keepaliveds on a host with more to do than it can: the address moves when a track file says
- * so, once, and no keepalived dies of its priority.
+ * Runs real keepalived processes on an overloaded host. The VIP must move exactly once for each
+ * track file change, and no keepalived may be killed for exceeding its real-time CPU limit.
  */
 @Tag("soak")
 class KeepalivedUnderLoadTest {
@@ -62,7 +62,7 @@ class KeepalivedUnderLoadTest {
       next.writeTrackFile(100);
       balancers.awaitVipOn(next);
       moves.add(since, System.nanoTime());
-      // So long it would take to be taken away again.
+      // Watch for two seconds, which is long enough for another keepalived to take the VIP back.
       await().during(Duration.ofSeconds(2)).atMost(Duration.ofMinutes(1)).until(next::holdsVip);
       assertThat(balancers.countMasterTransitions()).as("round %d", round).isEqualTo(round + 1);
     }

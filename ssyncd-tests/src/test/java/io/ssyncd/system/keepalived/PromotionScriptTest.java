@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The promotion script in the wild, as it stands: a pair on two hosts of their own, started as ever
- * but for the key, its master killed.
+ * Runs an unmodified promotion script written for the C++ ssyncd after the master of a two-host
+ * pair is killed. The daemons start with the legacy flags plus {@code --key-file}.
  */
 @Tag("share-8")
 class PromotionScriptTest {
@@ -39,7 +39,8 @@ class PromotionScriptTest {
   private static String script() throws Exception {
     URL found = Objects.requireNonNull(PromotionScriptTest.class.getResource("/pair/promote"));
     Path script = Path.of(found.toURI());
-    assertThat(script.toFile().setExecutable(true)).isTrue(); // a copied resource may have lost it
+    // Copying the resource may have cleared its executable bit, so the bit is set above.
+    assertThat(script.toFile().setExecutable(true)).isTrue();
     return script.toString();
   }
 
@@ -59,7 +60,7 @@ class PromotionScriptTest {
       PoundSimulatorProcess firstPound = first.pound(farm);
       PoundSimulatorProcess secondPound = second.pound(farm);
 
-      // The pair, as before.
+      // Start the master and the backup with the flags of the C++ ssyncd.
       ExternalCommand.Result master =
           first.start(withPoundFlags(first, "-M", "-p", "9999", "--key-file", key)).assertSuccess();
       assertThat(master.err()).contains("plain text").contains("all addresses");
@@ -80,7 +81,8 @@ class PromotionScriptTest {
       second.await("the entry", () -> entries(second) == 1);
       JsonNode before = second.status().orElseThrow();
 
-      // The master's host dies, and keepalived runs the script.
+      // Simulate the death of the master's host, after which keepalived runs the promotion script
+      // on the backup.
       first.kill();
       firstPound.close();
       ExternalCommand.Result promoted = second.run(script(), "f1").assertSuccess();
@@ -104,7 +106,7 @@ class PromotionScriptTest {
       secondPound.command("traffic 10 later-");
       second.await("it collects", () -> second.sessions("f1") == SESSIONS + 10);
 
-      // One table, with the old words.
+      // The legacy commands for a single xt_recent table must still print the legacy output.
       assertThat(second.ctl("show", "recent").assertSuccess().out())
           .startsWith("# T4\n src: " + ENTRY + "ttl: ");
       assertThat(second.ctl("count", "recent").assertSuccess().out()).isEqualTo("# T4: 1\n\n");
@@ -115,7 +117,7 @@ class PromotionScriptTest {
               Files.readString(network.namespaces().get(1).recentTablesDirectory().resolve("T4")))
           .isEmpty();
 
-      // The old master is back, with what it knew.
+      // The former master returns with its stale data directory and must refuse to start.
       ExternalCommand.Result refused = first.start("-B", "-p", "9999", "-a", "10.213.0.2");
       assertThat(refused.exit()).isEqualTo(78);
       assertThat(refused.err())
@@ -146,7 +148,7 @@ class PromotionScriptTest {
     return host.status().orElseThrow().path("warnings").findValuesAsText("code");
   }
 
-  /** Without ssyncd's own sign of life. */
+  /** Counts the sessions in Pound, excluding ssyncd's own probe session. */
   private static long countClientSessions(PoundSimulatorProcess pound) throws Exception {
     return pound.sessions().stream().filter(session -> session.lastAccess() != 1).count();
   }

@@ -22,9 +22,9 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Three balancers apart, each with a daemon, a Pound, kernel tables, and a real keepalived that is
- * configured as the example under deploy/keepalived says, but for names and addresses. Used by one
- * thread.
+ * Three balancers in separate network namespaces, each with a daemon, a Pound, xt_recent tables and
+ * a real keepalived. keepalived uses an example from deploy/keepalived, with only names and
+ * addresses changed. Not thread-safe.
  */
 public final class VipCluster implements AutoCloseable {
   public static final String FARM = "f1";
@@ -40,10 +40,11 @@ public final class VipCluster implements AutoCloseable {
   private final Map<DaemonMember, PoundHttpSimulator> http = new LinkedHashMap<>();
 
   /**
-   * Nothing runs yet.
+   * Configures the cluster without starting it.
    *
-   * @param example the file of deploy/keepalived
-   * @param lines of every daemon's configuration, beside the address and the FIFO
+   * @param example the name of a file in deploy/keepalived
+   * @param lines extra configuration lines for every daemon, in addition to the VIP and the notify
+   *     FIFO
    */
   public VipCluster(Path directory, String example, String... lines) throws Exception {
     this(directory, new KeepalivedExample(Files.readString(EXAMPLES.resolve(example))), lines);
@@ -85,7 +86,7 @@ public final class VipCluster implements AutoCloseable {
     return keepalived.get(member);
   }
 
-  /** The logs of all keepaliveds, for people. */
+  /** Returns the keepalived logs of all balancers, for failure messages. */
   String keepalivedLogs() {
     return keepalived.entrySet().stream()
         .map(
@@ -97,7 +98,10 @@ public final class VipCluster implements AutoCloseable {
         .collect(Collectors.joining());
   }
 
-  /** Everything on every balancer, at once; the first has the highest priority. */
+  /**
+   * Starts Pound, the daemon and keepalived on every balancer. The first balancer gets the highest
+   * VRRP priority.
+   */
   public void start() throws IOException {
     for (DaemonMember member : cluster.members()) {
       http.put(
@@ -112,12 +116,15 @@ public final class VipCluster implements AutoCloseable {
     }
   }
 
-  /** What the example says of a balancer's priority, for its next start or reload. */
+  /**
+   * Writes the member's keepalived configuration with the given VRRP priority. It takes effect at
+   * the next start or reload.
+   */
   void configure(DaemonMember member, int priority) {
     keepalived(member).configure(example.configFor(member, priority));
   }
 
-  /** Whether the address is on that balancer, as its kernel sees it. */
+  /** Returns whether the VIP is configured in the member's network namespace. */
   boolean holdsVip(DaemonMember member) {
     try {
       Path tables = Path.of("/proc", Long.toString(network.of(member).pid()), "net", "fib_trie");
@@ -127,12 +134,15 @@ public final class VipCluster implements AutoCloseable {
     }
   }
 
-  /** Those of these that hold the address. */
+  /** Returns the given members that hold the VIP. */
   List<DaemonMember> vipHolders(List<DaemonMember> of) {
     return of.stream().filter(this::holdsVip).toList();
   }
 
-  /** Waits until one balancer alone holds the address, and collects; returns it. */
+  /**
+   * Waits until exactly one balancer holds the VIP and is the ingesting leader, and returns that
+   * balancer.
+   */
   public DaemonMember awaitMaster() {
     return cluster.await(
         "one balancer that holds the address, and leads, and collects",
@@ -148,7 +158,7 @@ public final class VipCluster implements AutoCloseable {
     return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
   }
 
-  /** The addresses in a balancer's kernel table. */
+  /** Returns the client addresses in the member's xt_recent table. */
   List<String> entries(DaemonMember member) {
     try {
       return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(TABLE)).stream()
@@ -159,29 +169,32 @@ public final class VipCluster implements AutoCloseable {
     }
   }
 
-  /** Where its Pound answers clients. */
+  /** Returns the simulator of the HTTP listener of the member's Pound. */
   PoundHttpSimulator http(DaemonMember member) {
     return http.get(member);
   }
 
-  /** {@code kill -9} to all of its Pound. */
+  /** Kills the member's simulated Pound and its HTTP listener. */
   void killPound(DaemonMember member) throws InterruptedException {
     http(member).close();
     member.pound(FARM).kill();
   }
 
-  /** Starts its Pound again. */
+  /** Starts the member's simulated Pound and its HTTP listener. */
   void startPound(DaemonMember member) throws IOException {
     member.pound(FARM).start();
     http(member).start();
   }
 
-  /** What systemd does when the daemon has ended, by the unit of deploy/systemd. */
+  /**
+   * Runs the ExecStopPost command of deploy/systemd/ssyncd.service, as systemd does after the
+   * member's daemon exits.
+   */
   void runExecStopPost(DaemonMember member) throws IOException {
     runExecStopPostOnTrackFile(member.trackFile());
   }
 
-  /** As {@link #runExecStopPost}, of a daemon with this track file. */
+  /** Runs the systemd unit's ExecStopPost command on the given keepalived track file. */
   public static void runExecStopPostOnTrackFile(Path trackFile) throws IOException {
     String line =
         Files.readAllLines(Path.of("..", "deploy", "systemd", "ssyncd.service")).stream()
@@ -189,24 +202,31 @@ public final class VipCluster implements AutoCloseable {
             .findFirst()
             .orElseThrow();
     String script = line.substring(line.indexOf('\'') + 1, line.lastIndexOf('\''));
-    // systemd takes two backslashes for one.
+    // systemd unescapes a double backslash to a single backslash.
     String here = script.replace("\\\\", "\\").replace("/run/ssyncd/ready", trackFile.toString());
     ExternalCommand.run(List.of("/bin/sh", "-c", here)).assertSuccess();
   }
 
-  /** The machine dies: its daemon, Pound and keepalived at once, and its network with them. */
+  /**
+   * Simulates a host crash: kills the daemon, Pound and keepalived at once, and disconnects the
+   * host's network.
+   */
   public void crashHost(DaemonMember member) throws Exception {
     List<String> kill = new ArrayList<>(List.of("kill", "-9"));
     kill.add(Long.toString(member.daemon().pid()));
     kill.add(Long.toString(member.pound(FARM).process().pid()));
     kill.add(Long.toString(http(member).pid()));
     keepalived(member).pids().forEach(pid -> kill.add(Long.toString(pid)));
-    // Nobody waits for their ends here: what happens meanwhile is what is looked at.
+    // Do not wait for the processes to exit, because the test observes the failover from this
+    // moment on.
     ExternalCommand.run(kill).assertSuccess();
     network.isolate(member);
   }
 
-  /** The machine boots: its memory, kernel tables, addresses and /run are empty. */
+  /**
+   * Simulates a reboot: restarts all of the member's processes with empty xt_recent tables, no VIP
+   * and no files from /run.
+   */
   public void bootHost(DaemonMember member) throws Exception {
     member.losePower();
     keepalived(member).kill();

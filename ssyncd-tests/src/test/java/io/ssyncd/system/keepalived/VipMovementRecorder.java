@@ -10,8 +10,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Records where the VIP goes from its creation on. The arrivals come from keepalived's logs, so
- * none is missed. The times are sampled every 10 ms and are only for the test's log.
+ * Records the moves of the VIP from the time this recorder is created. Moves are read from the
+ * keepalived logs, so none is missed. Timings are sampled every 10 ms and are only logged.
  */
 final class VipMovementRecorder implements AutoCloseable {
   private final VipCluster balancers;

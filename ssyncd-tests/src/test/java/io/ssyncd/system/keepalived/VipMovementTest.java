@@ -28,7 +28,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The path of the VIP under real keepaliveds in handovers, hangs and pauses. */
+/**
+ * Tests where real keepalived processes move the VIP during handovers, daemon hangs and short
+ * pauses.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 class VipMovementTest {
@@ -60,8 +63,11 @@ class VipMovementTest {
   }
 
   /**
-   * @param gate a value of promotion.gate, or {@link #FOLLOW_VIP}
-   * @param heartbeat false for the examples of 1.0.0, which differ only by that check
+   * Starts the cluster and creates sessions.
+   *
+   * @param gate a value of {@code promotion.gate}, or {@link #FOLLOW_VIP}
+   * @param heartbeat whether keepalived runs the {@code ssyncd_alive} check; false reproduces the
+   *     examples of release 1.0.0
    */
   private void start(String gate, boolean heartbeat) throws Exception {
     setup = gate + (heartbeat ? "" : ", 1.0.0 example");
@@ -98,7 +104,7 @@ class VipMovementTest {
     return balancers.awaitMaster();
   }
 
-  /** The member that keepalived would choose last. */
+  /** Returns the standby with the lowest VRRP priority. */
   private DaemonMember lowestOtherThan(DaemonMember leader) {
     List<DaemonMember> members = cluster.members();
     return members.get(members.get(2) == leader ? 1 : 2);
@@ -108,7 +114,10 @@ class VipMovementTest {
     member.runCtl("switch", "master").assertSuccess();
   }
 
-  /** Runs an action and waits for another member to serve; returns the VIP's arrivals. */
+  /**
+   * Runs an action on the leader and waits for another member to serve. Returns the names of the
+   * members that acquired the VIP meanwhile.
+   */
   private List<String> recordVipMoves(String what, DaemonMember leader, Action action)
       throws Exception {
     List<DaemonMember> others = cluster.members().stream().filter(each -> each != leader).toList();
@@ -122,7 +131,10 @@ class VipMovementTest {
     }
   }
 
-  /** Returns the old leader. */
+  /**
+   * Runs an action on the leader and asserts that the VIP moves only once, to the new leader.
+   * Returns the previous leader.
+   */
   private DaemonMember assertVipMovesDirectly(String what, Action action) throws Exception {
     DaemonMember leader = awaitStableVipHolder();
     List<String> arrivals = recordVipMoves(what, leader, action);
@@ -171,7 +183,7 @@ class VipMovementTest {
   private void assertPauseKeepsVip(DaemonMember leader) throws Exception {
     try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
       leader.suspend();
-      TimeUnit.SECONDS.sleep(1); // the mishap itself
+      TimeUnit.SECONDS.sleep(1); // This sleep is the injected pause, not a wait for a condition.
       leader.resume();
       DaemonMember next = awaitStableVipHolder();
       log.info("{}, a pause on {}: {}", setup, leader.name(), path);

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Looks, each time that the address is on a balancer, what that balancer's Pound and kernel hold at
- * that moment. Used by the thread of the test.
+ * Checks that any balancer which holds the VIP already has the expected Pound sessions and
+ * xt_recent entries. Used only by the test thread.
  */
 public final class VipObserver {
   private final VipCluster balancers;
@@ -27,18 +27,22 @@ public final class VipObserver {
     this.balancers = balancers;
   }
 
-  /** From now on these have to be wherever the address is. */
+  /** Adds sessions and xt_recent entries that every VIP holder must have from now on. */
   void expect(Collection<String> moreSessions, Collection<String> moreEntries) {
     sessions.addAll(moreSessions);
     entries.addAll(moreEntries);
   }
 
-  /** Looks at balancers that live. */
+  /**
+   * Records a violation for each given member that holds the VIP, lacks expected records and does
+   * not report being degraded.
+   */
   void checkVipHolders(List<DaemonMember> living) {
     for (DaemonMember member : living) {
       if (balancers.holdsVip(member)) {
         checkCount++;
-        // What is missing now was missing when the address was seen: a leader deletes nothing here.
+        // The leader deletes no records in this test, so a record that is missing now was also
+        // missing when the VIP was seen.
         int missing = missing(sessions, member.pound(VipCluster.FARM).sessions());
         int missingEntries = missing(entries, balancers.entries(member));
         if ((missing > 0 || missingEntries > 0) && !reportsDegraded(member)) {
@@ -57,12 +61,18 @@ public final class VipObserver {
     return missing.size();
   }
 
-  /** Degraded: after its deadline, or without a majority, a node may serve, and says it. */
+  /**
+   * Returns whether the track file reports the degraded state, in which a member may serve after
+   * its promotion deadline or without a quorum.
+   */
   private static boolean reportsDegraded(DaemonMember member) {
     return readTrackFile(member) == 50;
   }
 
-  /** What a track file says, as keepalived reads it. */
+  /**
+   * Returns the value in the member's keepalived track file, or 0 if the file is missing or
+   * invalid.
+   */
   public static int readTrackFile(DaemonMember member) {
     Path file = member.trackFile();
     try {
@@ -72,7 +82,10 @@ public final class VipObserver {
     }
   }
 
-  /** Fails if the address was ever on a balancer that was not done. */
+  /**
+   * Asserts that a VIP holder was checked at least once, and that no VIP holder lacked expected
+   * records.
+   */
   void check() {
     assertThat(violations).as("of %d looks at a balancer with the address", checkCount).isEmpty();
     assertThat(checkCount).as("looks at a balancer with the address").isPositive();

@@ -30,7 +30,10 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The files of a host: looked at some times a second, and written as the cluster has them. */
+/**
+ * The source and sink of the sample record kind. It polls a host's key-value files for changes, and
+ * writes replicated records back to those files.
+ */
 final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
   private static final long POLL_INTERVAL_MS = 50;
 
@@ -38,10 +41,13 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
   private final LineFiles files;
   private final ScheduledExecutorService poller = Executors.newSingleThreadScheduledExecutor();
 
-  /** Null while it is stopped. */
+  /** The queue that receives local changes, or null while this source is stopped. */
   private @Nullable Intake intake;
 
-  /** What the cluster was told of, or has written here. */
+  /**
+   * The records that the cluster is known to have. Each poll compares the files with this map to
+   * find changes.
+   */
   private Map<OpaqueKey, Bytes> reported = Map.of();
 
   private volatile long events;
@@ -73,7 +79,8 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
           .filter(key -> !now.containsKey(key))
           .forEach(key -> changes.add(new Mutation.Delete(key)));
       events += changes.size();
-      // What finds no room is told with the next look.
+      // If the ingest queue is full, keep the old baseline so that the next poll reports the
+      // changes again.
       if (changes.stream().allMatch(to::offer)) {
         reported = now;
       }

@@ -6,7 +6,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
 
-/** Opens the one feed of all files of a directory. */
+/** Opens a single {@link LineEndpoint} for all files in a directory. */
 record LineEndpointFactory(Path directory) implements EndpointFactory {
   @Override
   public Kind kind() {

@@ -15,9 +15,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** Files of lines {@code KEY VALUE}. */
+/** Reads and writes a directory of text files whose lines have the form {@code KEY VALUE}. */
 record LineFiles(Path directory) {
-  /** All lines of all files. */
+  /** Returns the keys and values from all files in the directory. */
   SortedMap<OpaqueKey, Bytes> read() throws IOException {
     SortedMap<OpaqueKey, Bytes> lines = new TreeMap<>();
     try (Stream<Path> files = Files.list(directory)) {
@@ -28,7 +28,10 @@ record LineFiles(Path directory) {
     return lines;
   }
 
-  /** The lines of one; none if it is not there. */
+  /**
+   * Returns the keys and values from the file named after the scope, or an empty map if that file
+   * is missing.
+   */
   SortedMap<OpaqueKey, Bytes> read(Scope scope) throws IOException {
     SortedMap<OpaqueKey, Bytes> lines = new TreeMap<>();
     Path file = directory.resolve(scope.name());

@@ -7,11 +7,11 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 
-/** The daemon with one more kind. */
+/** Starts the ssyncd daemon with the sample record kind registered as a plug-in. */
 public final class LinesDaemon {
   private LinesDaemon() {}
 
-  /** Takes the daemon's own arguments, behind the name of its class. */
+  /** Runs the daemon with the arguments that follow the name of the daemon's main class. */
   public static void main(String[] args) {
     RecordKinds.add(
         Kind.CUSTOM,

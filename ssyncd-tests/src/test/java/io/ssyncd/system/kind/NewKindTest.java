@@ -20,8 +20,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Records of a kind that the product does not know: two balancers have a plug-in for them, the
- * witness is the daemon as it is.
+ * Tests a record kind that a plug-in adds. The two balancers load the plug-in, and the witness runs
+ * the unmodified daemon.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -32,7 +32,10 @@ class NewKindTest {
 
   @TempDir Path dir;
 
-  /** Ours in the place of the daemon's own, whose name becomes an argument. */
+  /**
+   * Returns JVM options that run {@link LinesDaemon} as the main class. The launcher's own main
+   * class name then becomes a program argument.
+   */
   private static String pluginJavaOptions() throws Exception {
     Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
     Path tests =
@@ -86,7 +89,8 @@ class NewKindTest {
       follower.runCtl("write", "all").assertSuccess();
       assertThat(lines(follower)).isEqualTo(LINES);
 
-      // It moves the log on, so that a snapshot has what is left.
+      // A purge makes the members take a Raft snapshot, so the restart below loads the remaining
+      // record from a snapshot.
       follower.runCtl("purge", "--key", "bob", "--yes").assertSuccess();
       cluster.awaitThat(
           "bob is forgotten", () -> !(lines(leader) + lines(follower)).contains("bob"));
@@ -120,7 +124,8 @@ class NewKindTest {
     Files.writeString(file(next), "alice 10.0.0.9\ncarol 10.0.0.3\n");
     cluster.awaitCount("custom", "cellar", 2);
     next.runCtl("stop", "custom").assertSuccess();
-    // The command returns once the stop is committed. The node closes the feed afterwards.
+    // The stop command returns once it is committed. The daemon stops reading the files afterwards,
+    // so wait for that.
     cluster.awaitThat(
         "the feed is stopped",
         () ->

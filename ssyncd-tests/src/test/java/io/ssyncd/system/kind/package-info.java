@@ -1,6 +1,7 @@
 /**
- * A kind of records that is only here: what a new one takes, and that it takes nothing else. Lines
- * of files: a file is a scope, a line a key and what it stands for.
+ * A sample plug-in that adds a record kind without any change to ssyncd. It replicates text files:
+ * each file is a scope, and each line is a record with a key and a value. Start with {@link
+ * NewKindTest}.
  */
 @NullMarked
 package io.ssyncd.system.kind;

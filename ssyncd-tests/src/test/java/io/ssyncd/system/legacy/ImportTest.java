@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code ssyncdctl import}: a cluster of processes takes over from a double of the old master. */
+/**
+ * Tests {@code ssyncdctl import}, in which a cluster of real daemons imports the records of a
+ * simulated C++ ssyncd master.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class ImportTest {
@@ -97,7 +100,7 @@ class ImportTest {
         cluster.awaitCount("http", "f2", 51);
         old.deleteSession("f2", 0, 0, "client-0");
         cluster.awaitCount("http", "f2", 50);
-        // Its Pound restarts, and comes back empty but for who came since.
+        // Simulate a restart of the legacy master's Pound, which then holds only one new session.
         old.clear("f2").putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 51);
         int hellos = old.helloCount();
@@ -132,7 +135,7 @@ class ImportTest {
       }
       cluster.awaitCount("http", "f4", 100);
       assertThat(follow.end()).contains("http f4: 100");
-      // And the next one begins at once.
+      // A new import must be able to start immediately after the previous one has stopped.
       leader.runCtl("import", old.hostAndPort()).assertSuccess();
     }
   }

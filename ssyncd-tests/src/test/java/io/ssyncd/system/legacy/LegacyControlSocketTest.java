@@ -29,8 +29,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * {@code control.legacy-socket}: what the old tool and the old daemon said to each other, captured,
- * is said again to daemons of ours, in the same order and with the same answers.
+ * Tests {@code control.legacy-socket} by replaying requests captured between the C++ ssyncd and its
+ * control tool, in order, and expecting the captured responses.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
@@ -45,7 +45,7 @@ class LegacyControlSocketTest {
   private static DaemonMember leader;
   private static DaemonMember follower;
 
-  /** A captured request and its answer. */
+  /** A captured legacy request and its response. */
   private record Exchange(String command, byte[] request, String answer) {}
 
   @BeforeAll
@@ -60,7 +60,7 @@ class LegacyControlSocketTest {
           name, "control.legacy-socket = \"" + dir.resolve(name + ".old") + "\"");
     }
     cluster = spec.build();
-    // The farm is started by the old tool, not by the file.
+    // Remove the farm from the configuration, because a replayed legacy command must start it.
     cluster
         .members()
         .forEach(
@@ -71,8 +71,8 @@ class LegacyControlSocketTest {
   }
 
   /**
-   * The farm must have the backend of the captured session. Otherwise a member that checks the
-   * table while it holds that session reports itself as unprepared, and leadership can move.
+   * Returns a farm that has the backend of the captured session. Without that backend, a member
+   * would report that it is unprepared for a failover, and leadership could move.
    */
   private static Farm capturedFarm() {
     Farm.Service service =
@@ -112,7 +112,10 @@ class LegacyControlSocketTest {
     return new String(ControlCall.sendRaw(socket, request, TIMEOUT), StandardCharsets.ISO_8859_1);
   }
 
-  /** A leader collects from its Pound, so what is written is written on a follower. */
+  /**
+   * Sends write commands to a follower, because the leader is ingesting from its Pound. All other
+   * commands go to the leader.
+   */
   private static DaemonMember targetMember(Exchange exchange) {
     return exchange.command().startsWith("write") ? follower : leader;
   }

@@ -125,7 +125,7 @@ class MigrationTest {
     return 0;
   }
 
-  /** Runs all commands of a step. */
+  /** Runs all commands in the named section of the migration guide. */
   private void step(String name) {
     assertThat(runbook.steps()).contains(name);
     for (Runbook.Line line : runbook.commands(name)) {
@@ -159,7 +159,10 @@ class MigrationTest {
     }
   }
 
-  /** Others than lb1 are to be well: {@code members} and {@code status} say so in their text. */
+  /**
+   * Accepts exit code 0, and also exit code 1 (degraded) from {@code status}, because lb1 joins the
+   * cluster only at the end of the migration.
+   */
   private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
     return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
   }

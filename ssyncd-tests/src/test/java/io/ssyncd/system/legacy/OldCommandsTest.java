@@ -28,8 +28,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * The conversation that was captured from the original daemon and its tool, held once more with
- * ours: same commands, same farm and session, same bytes on standard output. The table of it is in
+ * Replays commands captured from the C++ ssyncd and its control tool, with the same farm and
+ * session, and expects identical standard output. Also checks the comparison table in
  * docs/migration/legacy-commands.md.
  */
 @Tag("long")
@@ -40,7 +40,10 @@ class OldCommandsTest {
   private static final String BEGIN = "<!-- checked by OldCommandsTest -->\n";
   private static final String END = "<!-- end -->\n";
 
-  /** Ten years: the captured session is of a day that is past. */
+  /**
+   * A session TTL of ten years, so that the captured session with its fixed timestamp does not
+   * expire.
+   */
   private static final int TTL_SECONDS = 315_360_000;
 
   private static final String LAST_ACCESS = "1795230000";
@@ -55,7 +58,9 @@ class OldCommandsTest {
   static void start() throws Exception {
     String address = Host.onLoopback(1).get(0).address();
     if (NetworkNamespace.isPermitted()) {
-      kernel = NetworkNamespace.create(); // what is cleared are its tables, not this machine's
+      // Use a network namespace, so that the clear commands do not empty this machine's xt_recent
+      // tables.
+      kernel = NetworkNamespace.create();
       host = PairHost.inNamespace(dir.resolve("a"), kernel.name());
     } else {
       host = PairHost.onLocalMachine(dir.resolve("a"));
@@ -118,7 +123,10 @@ class OldCommandsTest {
     assertThat(documented(old, ours)).isEqualTo(table(old, ours));
   }
 
-  /** As the document has it; with -Dssyncd.write-docs the document is written instead. */
+  /**
+   * Returns the comparison table from the documentation. With {@code -Dssyncd.write-docs=true},
+   * rewrites the table first.
+   */
   private static String documented(List<Exchange> old, List<Exchange> ours) throws IOException {
     String document = Files.readString(DOCUMENT);
     int from = document.indexOf(BEGIN) + BEGIN.length();

@@ -18,8 +18,8 @@ import java.util.function.BooleanSupplier;
 import org.awaitility.Awaitility;
 
 /**
- * A host of a pair without a file: daemons that are started in the background by flags, its tool,
- * and its Pounds. Used by one thread.
+ * One host of a two-member cluster in pair mode, which is configured by legacy flags instead of a
+ * file. Runs background daemons, {@code ssyncdctl} and simulated Pounds. Not thread-safe.
  */
 public final class PairHost implements AutoCloseable {
   private final Path dir;
@@ -47,7 +47,10 @@ public final class PairHost implements AutoCloseable {
         + System.getenv("PATH");
   }
 
-  /** On this machine, with files of its own that flags name. */
+  /**
+   * Creates a host that runs directly on this machine, with its data, log and control socket below
+   * {@code dir}.
+   */
   static PairHost onLocalMachine(Path dir) throws IOException {
     Files.createDirectories(dir);
     Path socket = dir.resolve("run/s.sock");
@@ -62,7 +65,10 @@ public final class PairHost implements AutoCloseable {
             "--log-file", dir.resolve("ssyncd.log").toString()));
   }
 
-  /** In a namespace of the network, with /var/lib, /var/log and /run of its own. */
+  /**
+   * Creates a host in the given network namespace, with private /var/lib, /var/log and /run
+   * directories.
+   */
   public static PairHost inNamespace(Path dir, String namespace) throws IOException {
     for (String own : List.of("lib", "log", "run")) {
       Files.createDirectories(dir.resolve(own));
@@ -87,7 +93,7 @@ public final class PairHost implements AutoCloseable {
     return ExternalCommand.run(command);
   }
 
-  /** {@code ssyncd -d}, with these flags and those of the host. */
+  /** Runs {@code ssyncd -d} with the given arguments and this host's path flags. */
   public ExternalCommand.Result start(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncd", "-d"));
     words.addAll(List.of(args));
@@ -95,14 +101,17 @@ public final class PairHost implements AutoCloseable {
     return run(words.toArray(String[]::new));
   }
 
-  /** {@code ssyncdctl}. */
+  /** Runs {@code ssyncdctl} on this host. */
   public ExternalCommand.Result ctl(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncdctl"));
     words.addAll(List.of(args));
     return run(words.toArray(String[]::new));
   }
 
-  /** Its Pound of a farm, which runs from here on; {@link #poundFlags} says where it is. */
+  /**
+   * Starts a simulated Pound for the farm. {@link #poundFlags} returns the daemon flags that locate
+   * this Pound.
+   */
   public PoundSimulatorProcess pound(Farm farm, String... arguments) throws IOException {
     PoundSimulatorProcess pound =
         PoundSimulatorProcess.start(dir.resolve("pound"), farm, arguments);
@@ -117,7 +126,7 @@ public final class PairHost implements AutoCloseable {
     };
   }
 
-  /** Its status; empty if nobody answers. */
+  /** Returns the daemon's status, or empty if no daemon responds. */
   public Optional<JsonNode> status() {
     return query("status");
   }
@@ -130,12 +139,12 @@ public final class PairHost implements AutoCloseable {
     }
   }
 
-  /** How many sessions of a farm it knows. */
+  /** Returns the number of replicated sessions of the farm, or 0 if no daemon responds. */
   public int sessions(String farm) {
     return status().map(s -> s.path("sessions").path("http").path(farm).asInt()).orElse(0);
   }
 
-  /** How many members vote, as far as it knows; 0 if nobody answers. */
+  /** Returns the number of voting members that the daemon reports, or 0 if no daemon responds. */
   public int voters() {
     int voters = 0;
     Optional<JsonNode> members = status().map(s -> s.path("members"));
@@ -147,12 +156,12 @@ public final class PairHost implements AutoCloseable {
     return voters;
   }
 
-  /** Of the daemon that answers. */
+  /** Returns the process ID of the daemon that listens on the control socket. */
   public long pid() {
     return query("ping").orElseThrow().path("pid").asLong();
   }
 
-  /** {@code kill -9}; returns when it is dead. */
+  /** Kills the daemon with SIGKILL and waits for it to exit. */
   public void kill() {
     kill(pid());
   }
@@ -172,7 +181,7 @@ public final class PairHost implements AutoCloseable {
     }
   }
 
-  /** Waits; a wait that fails shows the end of the log. */
+  /** Waits for a condition. On timeout, fails with the daemon's status and log. */
   public void await(String what, BooleanSupplier condition) {
     try {
       Awaitility.await(what).atMost(DaemonCluster.TIMEOUT).until(condition::getAsBoolean);
@@ -181,7 +190,7 @@ public final class PairHost implements AutoCloseable {
     }
   }
 
-  /** What its daemons logged. */
+  /** Returns the contents of the daemon's log file on this host. */
   String output() {
     try {
       return Files.exists(log) ? Files.readString(log, StandardCharsets.ISO_8859_1) : "(no log)";
@@ -197,7 +206,8 @@ public final class PairHost implements AutoCloseable {
   @Override
   public void close() {
     pounds.forEach(PoundSimulatorProcess::close);
-    // A backup that waits has no lock; a daemon on its way to its socket has one.
+    // Try both ways to find the PID: a backup that waits for its master holds no lock, and a
+    // starting daemon has the lock but no control socket yet.
     query("ping")
         .map(answer -> answer.path("pid").asLong())
         .or(this::lockHolderPid)
@@ -205,7 +215,10 @@ public final class PairHost implements AutoCloseable {
         .ifPresent(this::kill);
   }
 
-  /** The number of one that has ended may be another process's by now. */
+  /**
+   * Returns whether the PID belongs to an ssyncd daemon. The PID of an exited daemon may have been
+   * reused.
+   */
   private static boolean isDaemon(long pid) {
     try {
       return Files.readString(Path.of("/proc/" + pid + "/cmdline"), StandardCharsets.ISO_8859_1)

@@ -12,12 +12,18 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A pair that flags start, over loopback, and starts that fail. */
+/**
+ * Tests pair mode over loopback: two daemons started with legacy flags instead of a configuration
+ * file. Also tests failed starts.
+ */
 @Tag("long")
 class PairTest {
   @TempDir Path dir;
 
-  /** The backup is started first, as at a boot it may be; both are restarted for an update. */
+  /**
+   * The backup starts before the master, which can happen at boot. The master is then restarted as
+   * during an upgrade.
+   */
   @Test
   void pairFormsWhenBackupStartsFirstAndSurvivesMasterRestart() throws Exception {
     List<Host> hosts = Host.onLoopback(2);
@@ -42,7 +48,8 @@ class PairTest {
       assertThat(second.exit()).isEqualTo(75);
       assertThat(second.err()).contains("data directory", "in use");
 
-      // For an update a master is started as a backup of its backup: the cluster stays the same.
+      // For an upgrade, the master restarts as a backup of its peer, which preserves the cluster
+      // ID.
       master.ctl("quit").assertSuccess();
       master.start("-B", "-a", b).assertSuccess();
       master.await("both again", () -> master.voters() == 2 && leaderName(master).isPresent());

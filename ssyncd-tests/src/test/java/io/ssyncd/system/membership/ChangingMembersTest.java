@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members come, go and are replaced while the cluster works. */
+/** Tests adding, removing and replacing members while the cluster is running. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class ChangingMembersTest {
@@ -29,7 +29,10 @@ class ChangingMembersTest {
 
   @TempDir Path dir;
 
-  /** Four hosts; the files of the first three name those three. */
+  /**
+   * Returns a specification with four hosts, in which the first three are configured as a
+   * three-member cluster without lb4.
+   */
   private ClusterSpec three() {
     ClusterSpec spec =
         ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("f1", Farms.ONE_SERVICE);
@@ -104,7 +107,10 @@ class ChangingMembersTest {
     }
   }
 
-  /** Until it is taken in it is a stranger with the name of the cluster. */
+  /**
+   * Asserts that a daemon with the right cluster name, but which has not been added as a member, is
+   * logged and receives no data.
+   */
   private static void assertNonMemberIsLoggedAndIgnored(
       DaemonCluster cluster, DaemonMember leader, DaemonMember stranger) {
     final String term = leader.status().orElseThrow().path("term").asText();
@@ -149,7 +155,8 @@ class ChangingMembersTest {
       cluster.awaitThat(
           "it votes again", () -> voters(leader).equals(List.of("lb1", "lb2", "lb3")));
       cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exit() == 0);
-      // And its vote counts: with it alone beside the leader there is a majority.
+      // Verify that the replaced member votes: it must form a quorum with the leader after the
+      // other follower is killed.
       cluster.followers().stream().filter(one -> !one.equals(dead)).forEach(DaemonMember::kill);
       leader.pound("f1").generateTraffic("with-it-", 100);
       cluster.awaitSessions("f1", 2100);

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A leader whose followers hang: it stops collecting, says so, and loses nothing. */
+/**
+ * Tests that a leader whose followers all hang stops ingesting, reports the lost quorum, and loses
+ * no session.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class LostMajorityTest {

@@ -29,7 +29,10 @@ import org.slf4j.LoggerFactory;
 class OneWayFaultTest {
   private static final Logger log = LoggerFactory.getLogger(OneWayFaultTest.class);
 
-  /** Long enough for a follower that hears no leader to try at least two elections. */
+  /**
+   * How long to observe a fault. A follower without leader contact attempts at least two elections
+   * in this time.
+   */
   private static final Duration OBSERVATION = Duration.ofSeconds(3);
 
   @TempDir Path dir;
@@ -92,7 +95,8 @@ class OneWayFaultTest {
     assertLeaderSurvivesRule(follower, "input", toPort + " tcp flags & (syn|ack) == syn drop");
     assertLeaderSurvivesRule(leader, "input", toPort + " drop");
 
-    // The leader notices nothing of this fault, but there would be no quorum without it.
+    // Block traffic between the two followers. The leader is unaffected, but the followers could
+    // not form a quorum if the leader failed.
     block(follower, "input", "ip saddr " + other.host().address() + " " + toPort + " drop");
     long since = System.nanoTime();
     cluster.awaitThat("a follower sees the fault", () -> !reachesAll(other));

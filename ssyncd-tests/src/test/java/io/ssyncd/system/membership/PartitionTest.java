@@ -26,7 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Cables and packets between balancers in network namespaces are lost while clients come. */
+/**
+ * Tests link failures and packet loss between balancers in network namespaces, under client
+ * traffic.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class PartitionTest {
@@ -57,7 +60,10 @@ class PartitionTest {
     acknowledged.watch(cluster);
   }
 
-  /** Each test leaves the cluster healed. */
+  /**
+   * Starts client traffic. The tests share one cluster, so each test must repair its network
+   * faults.
+   */
   @BeforeEach
   void startTraffic() {
     leader = cluster.awaitLeader();
@@ -77,7 +83,7 @@ class PartitionTest {
     }
   }
 
-  /** Waits until so many more of a member's clients are acknowledged. */
+  /** Waits until {@link #SOME} more sessions of the member's clients have been committed. */
   private void awaitAcknowledged(DaemonMember member) {
     long before = acknowledged.count(clients.keyPrefix(member));
     cluster.awaitThat(

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The exit codes of {@code status}, and what the last survivor can still do. */
+/**
+ * Tests the exit codes of {@code status} as members fail, and the commands that still work without
+ * a quorum.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class QuorumTest {
@@ -44,7 +47,7 @@ class QuorumTest {
       cluster.awaitThat("status says no quorum", () -> survivor.runCtl("status").exit() == 2);
       assertThat(survivor.runCtl("health").exit()).isEqualTo(2);
 
-      // Each waits for a majority for as long as it may; so all at once.
+      // Run the commands concurrently, because each waits for a quorum until its timeout.
       var refused = supplyAsync(() -> survivor.runCtl("-o", "json", "write", "http"));
       var cleared = supplyAsync(() -> survivor.runCtl("clear", "http"));
       ExternalCommand.Result alone = survivor.runCtl("switch", "master");

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Who is taken out of a kernel table stays out, on all members, though nobody is left in it: the
- * unban of fail2ban, and port knocking.
+ * Tests that an address removed from an xt_recent table stays removed on all members, even if the
+ * table becomes empty. The scenarios are a fail2ban unban and port knocking.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -127,7 +127,10 @@ class RecentEntryRemovalTest {
     }
   }
 
-  /** Its kernel still holds the row, and its daemon knows nothing of it but what the log says. */
+  /**
+   * The former leader's kernel still has the banned address, and its daemon learns of the removal
+   * only from the Raft log.
+   */
   @Test
   void returningLeaderDoesNotRestoreBanRemovedWhileItWasDown() throws Exception {
     command(leader, "+" + CLIENT);
@@ -185,7 +188,10 @@ class RecentEntryRemovalTest {
     network.of(leader).run("bash", "-c", "echo > /dev/udp/" + CLIENT + "/" + port);
   }
 
-  /** Nobody listens there: who is let in is refused at once, who is not waits. */
+  /**
+   * Returns whether the firewall drops connections to the port. Nothing listens on the port, so an
+   * allowed connection is refused immediately and a dropped connection times out.
+   */
   private static boolean isDropped(DaemonMember member, int port) throws Exception {
     String answer =
         network

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Two balancers, alone or with a witness. */
+/** Tests clusters of two balancers, with and without a witness. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class SmallClustersTest {

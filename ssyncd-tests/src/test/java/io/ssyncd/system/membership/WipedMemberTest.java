@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A member whose data directory is gone. */
+/** Tests the recovery of a member that has lost its data directory or its Raft log. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class WipedMemberTest {
@@ -66,7 +66,10 @@ class WipedMemberTest {
     }
   }
 
-  /** Its disk lost the log and the snapshots, and kept what it had promised. */
+  /**
+   * The member loses its Raft log and snapshots, but keeps the record of the log index that it had
+   * acknowledged.
+   */
   @Test
   void memberThatLostOnlyItsLogRefusesToStartAndPrintsRecoverySteps() throws IOException {
     try (DaemonCluster cluster =
@@ -94,7 +97,10 @@ class WipedMemberTest {
     }
   }
 
-  /** With everything, ledgers too, it is a new member by all that it knows: the others fill it. */
+  /**
+   * With its whole data directory gone, the member has no record of earlier acknowledgements. It
+   * starts as a new member and catches up from the leader.
+   */
   @Test
   void wipedMemberCatchesUpAndCountsTowardsQuorumAgain() {
     try (DaemonCluster cluster =
@@ -117,7 +123,10 @@ class WipedMemberTest {
     }
   }
 
-  /** Returns the directory that it was in. */
+  /**
+   * Deletes the member's Raft log segments and snapshots, and returns the directory that contained
+   * them.
+   */
   private static Path deleteLogAndSnapshots(DaemonMember member) throws IOException {
     List<Path> lost;
     try (Stream<Path> files = Files.walk(member.dataDirectory())) {

@@ -9,26 +9,32 @@ import java.nio.file.Path;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The farm of deploy/examples, as it stands. */
+/** Gives tests access to the unmodified nftables example in deploy/examples. */
 final class NftExample {
   private static final Path EXAMPLES = Path.of("..", "deploy", "examples");
 
-  /** What a balancer loads. */
+  /** The nftables ruleset that each balancer loads. */
   static final Path RULES = EXAMPLES.resolve("nftables-farm.nft");
 
   private NftExample() {}
 
-  /** The section {@code nft} of the daemon's configuration. */
+  /** Returns the {@code nft} section of the example's daemon configuration. */
   static String section() throws IOException {
     return extractFromConfig("(?ms)^  (nft \\{.*?^  \\})");
   }
 
-  /** What the section says in a comment of a farm that had tables of xt_recent. */
+  /**
+   * Returns the {@code from-recent} setting, which the example shows in a comment for farms that
+   * migrate from xt_recent.
+   */
   static String fromRecent() throws IOException {
     return extractFromConfig("(?m)^ *# (from-recent .*)$");
   }
 
-  /** What keepalived reads there: everything was written. No file counts as 0. */
+  /**
+   * Returns whether the member's keepalived track file reports that all records have been restored.
+   * A missing file means not ready.
+   */
   static boolean isReady(DaemonMember member) {
     try {
       return Files.readString(member.trackFile()).strip().equals("100");

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** How much time clients have left on the next balancer, by what the last one's kernel says. */
+/**
+ * Compares the expiry times of nftables map elements in the old and the new leader's kernels after
+ * a failover.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NftExpiryFailoverTest {
@@ -41,10 +44,13 @@ class NftExpiryFailoverTest {
   private static final String BUSY = "inet shop clients6";
   private static final Duration BUSY_LIFE = Duration.ofMinutes(1);
 
-  /** What a record may be off by that nobody refreshes. */
+  /** The allowed expiry error, in milliseconds, for an element that no traffic refreshes. */
   private static final int EXACT_MS = 150;
 
-  /** One look, and a tenth of a busy client's time. */
+  /**
+   * The allowed expiry loss, in milliseconds, for an active client: one poll interval plus a tenth
+   * of the element's timeout.
+   */
   private static final int BUSY_MS = 1_000 + 6_000;
 
   private final long seed = System.nanoTime();
@@ -66,7 +72,9 @@ class NftExpiryFailoverTest {
                 .addConfigLine("promotion.vip = [\"10.0.0.100\"]")
                 .addConfigLine(NftExample.section())
                 .addConfigLine(
-                    "nft.materialise = on-promotion") // else hardly anything is left to write then
+                    // Standby sync is disabled, because it would leave almost nothing to write
+                    // during the promotion.
+                    "nft.materialise = on-promotion")
                 .build()) {
       NetworkNamespace first = network.namespaces().get(0);
       NetworkNamespace second = network.namespaces().get(1);
@@ -92,7 +100,7 @@ class NftExpiryFailoverTest {
 
       Collections.shuffle(idle, random);
       List<String> some = idle.subList(0, SAMPLE);
-      // Those that are over first, first.
+      // Compare the active clients first, because their elements expire sooner.
       compare(BUSY, busy, first, second, "2001:db8:9::f", BUSY_LIFE, BUSY_MS);
       compare(IDLE, some, first, second, "10.9.255.", IDLE_LIFE, EXACT_MS);
     }
@@ -120,7 +128,10 @@ class NftExpiryFailoverTest {
     assertThat(lost.getMax()).as("ms too short").isLessThanOrEqualTo(shortMs + error);
   }
 
-  /** Those of the example, but for a minute in the map of busy clients: a tenth is seen soon. */
+  /**
+   * Writes the example ruleset with a one-minute timeout for the map of active clients, so that a
+   * tenth of the timeout passes quickly.
+   */
   private Path rules() throws IOException {
     String text = Files.readString(NftExample.RULES);
     int busy = text.indexOf("map clients6");
@@ -129,7 +140,10 @@ class NftExpiryFailoverTest {
         text.substring(0, busy) + text.substring(busy).replaceFirst("timeout 10m", "timeout 1m"));
   }
 
-  /** With five to ten minutes left. */
+  /**
+   * Writes an nft script that adds a map element for each client, expiring after five to ten
+   * minutes.
+   */
   private Path elements(List<String> clients) throws IOException {
     String elements =
         clients.stream()

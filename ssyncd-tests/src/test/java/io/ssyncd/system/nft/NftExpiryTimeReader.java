@@ -10,14 +10,18 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * When elements of a map expire, as nft tells it. Its process takes its time to start and to print,
- * so each call asks for one element more, whose end is known: it was added just before.
+ * Reads the absolute expiry times of nftables map elements. The nft command prints only remaining
+ * times and runs with an unknown delay, so each query includes a reference element whose expiry
+ * time is known.
  */
 final class NftExpiryTimeReader {
-  /** More in one call are too many for nft 1.0.6. */
+  /** The number of elements in one query. nft 1.0.6 cannot handle more. */
   private static final int BATCH_SIZE = 50;
 
-  /** Tries to add an element quickly: what that takes is how far off the ends may be. */
+  /**
+   * The number of attempts to add a reference element. The fastest attempt is used, because its
+   * duration bounds the measurement error.
+   */
   private static final int TRIES = 20;
 
   private static final Pattern ELEMENT =
@@ -42,10 +46,10 @@ final class NftExpiryTimeReader {
   }
 
   /**
-   * Of a map of that host.
+   * Creates a reader for a map on the host, and adds reference elements to that map.
    *
-   * @param free what the addresses begin with that nobody has there
-   * @param lifeMs of an element that is added without a time of its own
+   * @param free a prefix of addresses that are unused in the map
+   * @param lifeMs the map's default element timeout
    */
   static NftExpiryTimeReader of(NetworkNamespace host, String map, String free, long lifeMs)
       throws IOException, InterruptedException {
@@ -64,15 +68,15 @@ final class NftExpiryTimeReader {
     return best;
   }
 
-  /** How far off all ends may be. */
+  /** Returns the maximum error of the measured expiry times, in milliseconds. */
   long errorMs() {
     return errorMs;
   }
 
   /**
-   * The ends of these, in milliseconds since 1970.
+   * Returns the expiry time of each client's element, in epoch milliseconds.
    *
-   * @throws IOException if one is not there
+   * @throws IOException if an element is missing
    */
   Map<String, Long> readExpiryTimesMs(List<String> clients)
       throws IOException, InterruptedException {
@@ -92,7 +96,7 @@ final class NftExpiryTimeReader {
     return ends;
   }
 
-  /** {@code 9m59s920ms}. */
+  /** Parses an nft duration such as {@code 9m59s920ms} into milliseconds. */
   private static long parseDurationMs(String span) {
     long ms = 0;
     Matcher part = PART.matcher(span);

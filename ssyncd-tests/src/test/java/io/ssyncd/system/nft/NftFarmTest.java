@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Clients of a farm whose balancers forward them by rules of their kernels: through the one, and
- * when its daemon was killed and its address taken away, through the other.
+ * Sends clients through balancers that forward by nftables rules, and checks that the clients keep
+ * their backends after the leader's daemon is killed and the VIP moves.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -38,7 +38,7 @@ class NftFarmTest {
   private static final Logger log = LoggerFactory.getLogger(NftFarmTest.class);
   private static final Path RULES = Path.of("src", "test", "resources", "nft");
 
-  /** So that leadership does not come to the address by itself. */
+  /** A long hold-down, so that its expiry cannot be what moves leadership to the VIP holder. */
   private static final String LONG_HOLD_DOWN = "promotion.hold-down = 10 m";
 
   private final long seed = System.nanoTime();
@@ -67,7 +67,9 @@ class NftFarmTest {
     }
   }
 
-  /** What the other tests show is worth something: nothing else keeps clients where they were. */
+  /**
+   * The control experiment for this class: without ssyncd, nothing keeps clients on their backends.
+   */
   @Test
   void manyClientsChangeBackendOnFailoverWithoutReplication() throws Exception {
     NetworkNamespace first = network.namespaces().get(0);
@@ -86,7 +88,7 @@ class NftFarmTest {
     assertThat(moved).isGreaterThan(clients.size() / 4);
   }
 
-  /** As the manual says it is done: the file is changed and loaded again. */
+  /** Removes the backend as the manual describes, by editing and reloading the ruleset. */
   @Test
   void removingABackendMovesOnlyItsOwnClients() throws Exception {
     NetworkNamespace balancer = network.namespaces().get(0);
@@ -124,7 +126,7 @@ class NftFarmTest {
     }
   }
 
-  /** The daemons are installed one by one, and that of the balancer that serves comes last. */
+  /** Simulates a rolling installation in which the daemon on the serving balancer starts last. */
   @Test
   void mappingsCreatedBeforeTheClusterStartedSurviveFailover() throws Exception {
     for (NetworkNamespace balancer : network.namespaces().subList(0, 2)) {
@@ -161,7 +163,10 @@ class NftFarmTest {
     return member.status().map(s -> s.path("keepalived").path("trackWhy").asText()).orElse("");
   }
 
-  /** Each packet refreshes its client, and the map has no size and no flag dynamic. */
+  /**
+   * With nftlb's rules, every packet refreshes the client's element, and the map has neither a size
+   * nor the {@code dynamic} flag.
+   */
   @Test
   void nftlbClientsKeepTheirBackendAfterFailover() throws Exception {
     clients.removeIf(client -> client.contains(":"));
@@ -176,7 +181,9 @@ class NftFarmTest {
     }
   }
 
-  /** One balancer after the other gets the new rules, while the other one serves. */
+  /**
+   * Each balancer in turn switches from iptables to nftables rules while the other balancer serves.
+   */
   @Test
   void clientsKeepTheirBackendDuringMigrationFromIptables() throws Exception {
     clients.subList(100, clients.size()).clear();
@@ -214,7 +221,7 @@ class NftFarmTest {
         .addConfigLine("promotion.vip = [\"10.0.0.100\"]");
   }
 
-  /** A cluster whose first balancer has the address, and leads. */
+  /** Starts a cluster in which lb1 holds the VIP and is the leader. */
   private DaemonCluster startWithVipOnFirstBalancer(ClusterSpec spec) throws Exception {
     DaemonCluster cluster = spec.build();
     farm.assignVip(network.of(cluster.member("lb1")));
@@ -222,7 +229,10 @@ class NftFarmTest {
     return cluster;
   }
 
-  /** The daemon of one balancer is killed, its address goes to the other, and all ask again. */
+  /**
+   * Kills one balancer's daemon, moves the VIP to the other balancer, and asserts that every client
+   * reaches the same backend as before.
+   */
   private void assertFailoverKeepsBackends(
       DaemonCluster cluster, String from, String to, Map<String, String> before) throws Exception {
     assertThat(before.values().stream().collect(Collectors.groupingBy(each -> each)))
@@ -244,7 +254,10 @@ class NftFarmTest {
     assertThat(cluster.awaitLeader()).isSameAs(next);
   }
 
-  /** In another order each time: who takes turns would have the same backend again by chance. */
+  /**
+   * Returns the backend of each client. The requests are shuffled, because round-robin balancing
+   * could otherwise repeat the same assignment by chance.
+   */
   private Map<String, String> requestFromAllClients() throws IOException {
     List<String> shuffled = new ArrayList<>(clients);
     Collections.shuffle(shuffled, random);

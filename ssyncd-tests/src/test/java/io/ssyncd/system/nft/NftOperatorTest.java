@@ -27,14 +27,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code ssyncdctl} says and does of nftables maps, on real kernels. */
+/** Tests the {@code ssyncdctl} commands for nftables maps against the real kernel. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NftOperatorTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String MAP = "inet shop clients4";
 
-  /** As kube-proxy calls them: a set, and slashes in its name. */
+  /** An nftables set with slashes in its name, like those that kube-proxy creates. */
   private static final String SET = "ip kube affinity-X/shop/tcp";
 
   @TempDir static Path dir;

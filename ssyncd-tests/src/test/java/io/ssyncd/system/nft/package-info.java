@@ -1,4 +1,7 @@
-/** Farms of nftables, whose clients keep their backends when a balancer dies. */
+/**
+ * System tests of nftables load balancing, in which clients must keep their backends after a
+ * failover. Start with {@link NftFarmTest}.
+ */
 @NullMarked
 package io.ssyncd.system.nft;
 

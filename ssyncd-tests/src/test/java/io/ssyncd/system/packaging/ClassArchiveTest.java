@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The archives of classes with which the programs start: used where they fit, never missed. */
+/**
+ * Tests that the launchers use matching class data sharing (CDS) archives, and still work if the
+ * archives are missing or corrupt.
+ */
 @Tag("share-5")
 class ClassArchiveTest {
   @TempDir Path dir;
@@ -35,7 +38,8 @@ class ClassArchiveTest {
     assertThat(archives()).as("those of the build came along, and are of its place").hasSize(2);
     run(List.of("rm", "-r", home.resolve("lib/cds").toString()), 0);
     assertProgramsPrintVersion();
-    // In the background, at the lowest priority.
+    // The launcher creates the CDS archives in the background at the lowest priority, so allow
+    // several minutes.
     await().atMost(Duration.ofMinutes(5)).until(() -> archives().size() == 2 && !isMaking());
     assertThat(classLoadLogLine("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
     assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
@@ -47,7 +51,7 @@ class ClassArchiveTest {
     }
   }
 
-  /** With JDK 25 it crashed where the head of the archive was damaged. */
+  /** Regression test: JDK 25 crashed when the header of a CDS archive was corrupt. */
   @Test
   void programsRunWithMissingOrCorruptCdsArchive() throws Exception {
     run(List.of("sh", home.resolve("lib/archive.sh").toString()), 0);
@@ -75,7 +79,7 @@ class ClassArchiveTest {
     }
   }
 
-  /** What the JVM says of where it took a class from. */
+  /** Runs the program and returns the JVM's log line that shows where the class was loaded from. */
   private String classLoadLogLine(String program, String type) throws Exception {
     Path log = dir.resolve("classes");
     ProcessBuilder builder = builder(program);
@@ -97,8 +101,8 @@ class ClassArchiveTest {
   }
 
   /**
-   * The tool makes archives at 19 less than its own priority: beside other tests that would take
-   * for ever.
+   * Prepares a {@code --version} run, at a raised priority if the test runs as root. The launcher
+   * builds CDS archives at nice +19, which would take too long beside other tests.
    */
   private ProcessBuilder builder(String program) {
     String path = home.resolve("bin").resolve(program).toString();

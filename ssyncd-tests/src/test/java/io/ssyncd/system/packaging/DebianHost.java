@@ -13,15 +13,18 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A Debian 12 with files, processes and mounts of its own, which end with it. It shares the layers
- * below its files with other hosts. Nothing boots in it: what is said to {@code systemctl} a script
- * does, by the lines of the unit. Needs root, and Debian's archive.
+ * A Debian 12 container with its own mount and PID namespaces, on an overlay file system whose
+ * lower layers other hosts share. systemd does not run; a script simulates {@code systemctl} by
+ * reading the unit files. Requires root and access to the Debian archive.
  */
 final class DebianHost implements AutoCloseable {
-  /** The longest that one command takes, on a busy machine too. */
+  /** The timeout for one command, with enough margin for a busy machine. */
   static final Duration COMMAND_TIMEOUT = Duration.ofMinutes(10);
 
-  /** Its first process buries whoever ends; one that nobody closed ends by itself. */
+  /**
+   * The script that starts the container. Its init process reaps orphans, and exits after 30
+   * minutes if the test never closes the host.
+   */
   private static final String BEGIN =
       """
       set -e
@@ -34,7 +37,10 @@ final class DebianHost implements AutoCloseable {
   private static final String PATH =
       "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-  /** What somebody answers who sits there: yes, and keep my file. */
+  /**
+   * An apt configuration that answers prompts automatically: confirm every action, and keep
+   * modified configuration files.
+   */
   private static final String ANSWERS =
       """
       APT::Get::Assume-Yes "true";
@@ -46,17 +52,17 @@ final class DebianHost implements AutoCloseable {
   private final Path root;
   private final List<String> enter;
 
-  /** One on this machine's network. */
+  /** Starts a host that shares this machine's network namespace. */
   DebianHost(Path dir, List<Path> below) throws IOException {
     this(dir, below, List.of());
   }
 
   /**
-   * Begins one.
+   * Starts a host.
    *
-   * @param dir where its own files go
-   * @param below what it has besides, the uppermost first; nobody changes these meanwhile
-   * @param before words before a command that is to run in its network
+   * @param dir the directory for this host's own files
+   * @param below the lower overlay layers, topmost first, which must not change while the host runs
+   * @param before the command prefix that enters the host's network namespace
    */
   DebianHost(Path dir, List<Path> below, List<String> before) throws IOException {
     this.layers = Stream.concat(Stream.of(dir.resolve("changes")), below.stream()).toList();
@@ -77,7 +83,10 @@ final class DebianHost implements AutoCloseable {
             "nsenter", "-t", init, "-m", "-p", "-n", "-r", "-w", "env", "-i", PATH, "HOME=/root");
   }
 
-  /** A bare Debian, and systemd, which a host has that boots: the lowest layer of all. */
+  /**
+   * Bootstraps a minimal Debian with systemd installed, to serve as the lowest overlay layer of
+   * every host.
+   */
   static Path bare(Path root) throws IOException {
     ExternalCommand.run(
             root.getParent(),
@@ -90,7 +99,7 @@ final class DebianHost implements AutoCloseable {
                 root.toString()),
             COMMAND_TIMEOUT)
         .assertSuccess();
-    // Packages come in the way in which they come to this machine.
+    // Copy this machine's apt download settings, such as its proxy.
     String acquire =
         ExternalCommand.run(List.of("apt-config", "dump", "Acquire"))
             .assertSuccess()
@@ -107,27 +116,32 @@ final class DebianHost implements AutoCloseable {
     return root;
   }
 
-  /** What others may have below their files once this one is closed. */
+  /**
+   * Returns this host's overlay layers, which other hosts may use as lower layers after this host
+   * is closed.
+   */
   List<Path> layers() {
     return layers;
   }
 
-  /** Its files, as seen from outside. */
+  /** Returns this host's root directory, as seen by the test process. */
   Path root() {
     return root;
   }
 
-  /** A path of this host, as seen from outside. */
+  /** Translates an absolute path on this host into a path that the test process can access. */
   Path path(String absolute) {
     return root.resolve(absolute.substring(1));
   }
 
-  /** Gives a command, as root does in his home directory. */
+  /** Runs a shell command on this host as root, in root's home directory. */
   ExternalCommand.Result run(String command) {
     return ExternalCommand.run(Path.of("."), inside("cd; " + command), COMMAND_TIMEOUT);
   }
 
-  /** Starts something that is talked to; what it complains of is in a file of root's. */
+  /**
+   * Starts an interactive process on this host. Its standard error is appended to /root/complaints.
+   */
   Process start(String command) {
     try {
       return new ProcessBuilder(inside("exec " + command + " 2>>/root/complaints")).start();
@@ -142,7 +156,7 @@ final class DebianHost implements AutoCloseable {
     return words;
   }
 
-  /** Ends all its processes; the files stay. */
+  /** Kills all processes on this host but keeps its files. */
   @Override
   public void close() {
     holder.destroyForcibly();

@@ -12,9 +12,9 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 
 /**
- * A Debian package that this build has left beside the distribution.
+ * A Debian package produced by the current build.
  *
- * @param file the {@code .deb}
+ * @param file the path of the {@code .deb} file
  */
 record DebianPackage(Path file) {
   static DebianPackage built(String name) throws IOException {
@@ -29,20 +29,23 @@ record DebianPackage(Path file) {
     }
   }
 
-  /** A file of its control part. */
+  /** Returns the contents of the named file from the package's control archive. */
   String control(String name) {
     return ExternalCommand.run(List.of("dpkg-deb", "-I", file.toString(), name))
         .assertSuccess()
         .out();
   }
 
-  /** The tree that it was made of: faster to read. */
+  /**
+   * Returns the directory from which the package was built, which is faster to read than the {@code
+   * .deb} file.
+   */
   Path tree() {
     return file.resolveSibling("debian")
         .resolve(file.getFileName().toString().replaceFirst("_.*", ""));
   }
 
-  /** A file that it installs, in its text. */
+  /** Returns the text of a file in the package, decompressed if its name ends in {@code .gz}. */
   String text(String path) throws IOException {
     try (InputStream in = Files.newInputStream(tree().resolve(path));
         InputStream text = path.endsWith(".gz") ? new GZIPInputStream(in) : in) {
@@ -50,7 +53,7 @@ record DebianPackage(Path file) {
     }
   }
 
-  /** What it installs, a line each, as {@code tar -tv} has them. */
+  /** Returns one line for each file in the package, in the format of {@code tar -tv}. */
   List<String> files() {
     return ExternalCommand.run(List.of("dpkg-deb", "-c", file.toString()))
         .assertSuccess()
@@ -60,8 +63,8 @@ record DebianPackage(Path file) {
   }
 
   /**
-   * Makes a newer version of it: other jars by other names, so that what was loaded of the old ones
-   * is gone.
+   * Builds a copy of this package with a higher version and renamed jars, so that an upgrade
+   * deletes the jars that a running daemon uses.
    */
   DebianPackage newer(Path to) {
     String script =

@@ -95,12 +95,15 @@ class JavaUpdateTest {
     }
   }
 
-  /** The file into which that program writes its environment. */
+  /** Returns the file into which the named test script writes its environment variables. */
   private Path environmentFile(String program) {
     return dir.resolve(program + ".env");
   }
 
-  /** Follows links, so that the copy does not use the configuration of the installed JDK. */
+  /**
+   * Copies the running JDK. Symbolic links are dereferenced, so that the copy does not use the
+   * installed JDK's configuration.
+   */
   private Path copyJdk() throws IOException {
     Path copy = Files.createDirectory(dir.resolve("jdk"));
     String script =

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is in the Debian packages; {@link PackageTest} installs them. */
+/**
+ * Checks the contents of the Debian packages without installing them. {@link PackageTest} tests the
+ * installation.
+ */
 class PackageFilesTest {
   private static final String DOC = "usr/share/doc/";
 
@@ -26,7 +29,10 @@ class PackageFilesTest {
     assumeTrue(Files.exists(Path.of("/usr/bin/dpkg-deb")), "there is a dpkg");
   }
 
-  /** Whoever builds, with whatever umask, and whenever. */
+  /**
+   * The owners and modes in a package must not depend on the build user or umask, and all files
+   * must have one timestamp.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
   void packagedFilesAreOwnedByRootAndShareOneTimestamp(String name) throws IOException {
@@ -60,7 +66,10 @@ class PackageFilesTest {
         .isEqualTo("/etc/ssyncd/ssyncd.conf\n");
   }
 
-  /** One unit, here and in /opt: only the place of the programs differs. */
+  /**
+   * The package and the /opt installation share one systemd unit, which differs only in the paths
+   * of the executables.
+   */
   @Test
   void systemdUnitStartsThePackagedExecutable() throws IOException {
     assertThat(DebianPackage.built("ssyncd").text("usr/lib/systemd/system/ssyncd.service"))

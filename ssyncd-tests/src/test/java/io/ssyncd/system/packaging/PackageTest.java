@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The Debian packages, on hosts that are made of nothing. */
+/** Installs and tests the Debian packages on freshly bootstrapped Debian hosts. */
 @Tag("share-5")
 @Timeout(1800)
 class PackageTest {
@@ -44,8 +44,8 @@ class PackageTest {
   }
 
   /**
-   * docs/operations/upgrade.md, word for word: its commands are read from it and run, each on its
-   * host.
+   * Reads the commands from the Pound, upgrade, backup and installation guides, and runs each
+   * verbatim on the host that its prompt names.
    */
   @Test
   void installUpgradeAndBackupRunbooksSucceedOnDebian() throws Exception {
@@ -95,7 +95,8 @@ class PackageTest {
   void dkmsBuildsTheModuleForTheInstalledKernel() throws IOException {
     try (DebianHost host = new DebianHost(dir.resolve("dkms"), bare)) {
       Files.copy(DebianPackage.built("ssyncd-dkms").file(), host.path("/root/module.deb"));
-      // What it depends on is enough, with the headers of a kernel.
+      // The package's declared dependencies plus the kernel headers must be enough to build the
+      // module.
       host.run("apt-get install --no-install-recommends ./module.deb linux-headers-amd64")
           .assertSuccess();
       assertThat(host.run("dkms status").assertSuccess().out())

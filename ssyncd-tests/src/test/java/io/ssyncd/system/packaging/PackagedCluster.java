@@ -24,10 +24,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Three hosts on which the commands of docs/operations/upgrade.md are given, each with a stand-in
- * for Pound; and {@code ca}, which is this machine. Scripts do what a person does with {@code
- * editor} and {@code scp}. Sessions that came after the first step have to be there after each of
- * the others.
+ * Three Debian hosts, each with a simulated Pound, that run the commands of the installation and
+ * operations guides. The host {@code ca} is this machine, and scripts replace {@code editor} and
+ * {@code scp}. Sessions created during the setup must survive every later step.
  */
 final class PackagedCluster implements AutoCloseable {
   private static final int SESSIONS = 300;
@@ -43,12 +42,15 @@ final class PackagedCluster implements AutoCloseable {
   private static final String INSTALL =
       "apt-get install default-jre-headless conntrack keepalived curl";
 
-  /** The balancers' network leads nowhere. */
+  /**
+   * Downloads the packages in advance, because the balancers' network has no route to the Debian
+   * archive.
+   */
   private static final String FETCH = INSTALL + " --download-only";
 
   /**
-   * One host installs all of it. The others save what takes longest: they have a Java, and make no
-   * archives of classes.
+   * Prepares all hosts but the first, which performs the full installation. To save time, this
+   * command preinstalls Java and disables the creation of CDS archives.
    */
   private static final String PREPARE =
       INSTALL
@@ -108,7 +110,7 @@ final class PackagedCluster implements AutoCloseable {
     assertThat(file.toFile().setExecutable(true)).isTrue();
   }
 
-  /** What the page takes for granted where a step begins. */
+  /** Establishes the preconditions that the guide assumes at the start of the given step. */
   void prepare(String step) throws IOException {
     if (step.equals("Set up keepalived")) {
       for (String name : hosts.keySet()) {
@@ -142,7 +144,7 @@ final class PackagedCluster implements AutoCloseable {
             Distribution.currentBuild().home().resolve("lib"), "ssyncd-pound-simulator-*")) {
       jar = jars.iterator().next();
     }
-    // Not the package's, which an upgrade replaces.
+    // Run the Pound simulator from a copy of its jar, because an upgrade replaces the packaged jar.
     Files.copy(jar, host.path("/root/pound.jar"));
     Files.createDirectories(host.path("/etc/pound"));
     try {
@@ -166,7 +168,8 @@ final class PackagedCluster implements AutoCloseable {
   }
 
   /**
-   * Gives a command of the page, and waits for its success where members have to find each other.
+   * Runs a command from a guide. {@code ssyncdctl} commands are retried until they succeed, because
+   * the members may still be connecting.
    */
   void runCommand(Runbook.Line line) {
     String command = line.command();
@@ -192,7 +195,10 @@ final class PackagedCluster implements AutoCloseable {
     }
   }
 
-  /** The address moves, and the sessions are there. */
+  /**
+   * Creates and replicates sessions, kills the leader with the guide's command, waits for the VIP
+   * to move, and restarts the daemon.
+   */
   private void killLeaderAndAwaitFailover(Runbook.Line line) {
     moveVipToFirstHost();
     sendToPound("lb1", "traffic " + SESSIONS + " client-");
@@ -204,7 +210,10 @@ final class PackagedCluster implements AutoCloseable {
     host(line.host()).run("systemctl start ssyncd").assertSuccess();
   }
 
-  /** Whom traffic came to while the cluster was empty leads first, whoever was told to. */
+  /**
+   * Repeats {@code switch master} until lb1 holds the VIP. One request may not suffice, because a
+   * member that received traffic while the cluster was empty becomes the leader first.
+   */
   private void moveVipToFirstHost() {
     await("lb1 serves")
         .atMost(TIMEOUT)
@@ -216,7 +225,7 @@ final class PackagedCluster implements AutoCloseable {
                     || host("lb1").run("ssyncdctl switch master").exit() < 0);
   }
 
-  /** Who has the virtual address. */
+  /** Returns the names of the hosts that hold the VIP, separated by spaces. */
   private String vipHolderNames() {
     return hosts.entrySet().stream()
         .filter(each -> each.getValue().run("hostname -I").out().contains("10.213.0.100 "))
@@ -242,7 +251,10 @@ final class PackagedCluster implements AutoCloseable {
     assertThat(check.err()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
   }
 
-  /** Made when the package was, of what it brought. */
+  /**
+   * Asserts that installing the package created both CDS archives, and that the daemon's archive
+   * was built from the given jar.
+   */
   private void assertClassArchivesBuiltFrom(String jar) {
     String made = host("lb1").run("cat /var/cache/ssyncd/ssyncd-*.jsa.of").assertSuccess().out();
     assertThat(made).contains("/usr/share/ssyncd/lib/" + jar);
@@ -250,7 +262,7 @@ final class PackagedCluster implements AutoCloseable {
         .hasSize(2);
   }
 
-  /** What holds when all commands of a step were given. */
+  /** Asserts the expected state after all commands of a guide's step have run. */
   void check(String step) {
     if (step.equals("Install")) {
       assertClassArchivesBuiltFrom("ssyncd-cli-1.1.0.jar");

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What systemd hears of the daemon that it has started. */
+/** Tests the sd_notify messages that the daemon sends to systemd. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 @Timeout(180)

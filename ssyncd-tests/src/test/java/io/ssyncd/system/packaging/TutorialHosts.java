@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tutorial's six Debian hosts, with its example addresses on an isolated bridge. Scripts stand
- * in for {@code editor} and {@code systemctl}, and this class for {@code scp}.
+ * The tutorial's six Debian hosts, with its example addresses on an isolated bridge. Scripts
+ * simulate {@code editor} and {@code systemctl}, and this class simulates {@code scp}.
  */
 final class TutorialHosts implements AutoCloseable {
   static final String PAGE = "getting-started/tutorial.md";
@@ -66,7 +66,8 @@ final class TutorialHosts implements AutoCloseable {
       for (String subnet : List.of("10.0.0.", "10.1.0.")) {
         namespace.run("ip", "addr", "add", subnet + HOST_NUMBERS.get(i) + "/24", "dev", "eth0");
       }
-      // A new namespace inherits this setting from the machine.
+      // Disable forwarding explicitly, because a new namespace inherits this setting from the
+      // machine.
       namespace.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
       String name = NAMES.get(i);
       DebianHost host =

@@ -16,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * 200 connections a second to each of some members, from another address of this host; each says
- * the same and stays open until there are {@value #OPEN} newer ones. Ends by itself after {@value
- * #MOST} of them.
+ * Opens 200 connections a second to each given test member, from another local address. Each
+ * connection sends the same payload and stays open until {@value #OPEN} newer connections exist.
+ * Stops automatically after {@value #MOST} connections.
  */
 final class ConnectionFlood implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ConnectionFlood.class);
@@ -73,7 +73,7 @@ final class ConnectionFlood implements AutoCloseable {
     }
   }
 
-  /** How many were made so far. */
+  /** Returns the number of connections established so far. */
   int made() {
     return made.get();
   }

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a daemon leaves on the disk is its user's alone, whoever started it how. */
+/**
+ * Tests that only the daemon's user can access its data files, regardless of the umask and the
+ * directory's initial mode.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class DataDirectoryPermissionsTest {

@@ -17,8 +17,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * A member is killed and started again while 200 connections a second come to each member from
- * elsewhere. How long it takes to be back in sync is reported, not judged.
+ * Kills and restarts a member while every member receives 200 connections a second from a
+ * non-member address. The time to catch up is reported but not asserted.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -26,14 +26,20 @@ class FloodedClusterTest {
   private static final String ELSEWHERE = "127.0.0.9";
   private static final int SESSIONS = 1000;
 
-  /** Beginnings of greetings that never go on. */
+  /**
+   * The first bytes of a plain-text handshake that is never completed. {@link #TLS} is the TLS
+   * equivalent.
+   */
   private static final byte[] PLAIN = {0, 40, 0x73, 0x73};
 
   private static final byte[] TLS = {0x16, 3, 1, 2, 0, 1};
 
   @TempDir Path dir;
 
-  /** Who comes from an address that is allowed is heard, and greets for ever. */
+  /**
+   * Connections from an address in {@code cluster.allow} pass the address filter and then stall in
+   * the handshake.
+   */
   @ParameterizedTest(name = "TLS {0}, from an allowed address {1}")
   @CsvSource({"false, false", "false, true", "true, false", "true, true"})
   @Tag("share-8")

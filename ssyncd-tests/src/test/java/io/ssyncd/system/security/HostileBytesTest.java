@@ -29,7 +29,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Bytes of strangers at the ports of a running cluster: it goes on, with the same leader. */
+/**
+ * Sends malformed input to the Raft ports and the control socket of a running test cluster, which
+ * must keep working with the same leader.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class HostileBytesTest {
@@ -67,7 +70,7 @@ class HostileBytesTest {
     assertThat(leader.status().orElseThrow().path("quorum").asBoolean()).isTrue();
   }
 
-  /** The six bytes that ended the original. */
+  /** These six bytes crashed the C++ ssyncd. */
   @Test
   void survivesTruncatedLegacyFrameOnRaftPort() throws IOException {
     for (DaemonMember member : cluster.members()) {
@@ -90,7 +93,10 @@ class HostileBytesTest {
     }
   }
 
-  /** All at once and held open, so that they are in the way of the members if anything is. */
+  /**
+   * The connections are all held open at once, so that they would exhaust any resource that they
+   * share with member connections.
+   */
   @Test
   void thousandUnauthenticatedConnectionsDoNotBlockMembers() throws IOException {
     log.info("-Dssyncd.seed={}", SEED);
@@ -180,7 +186,10 @@ class HostileBytesTest {
     connectAndSend(member, bytes).close();
   }
 
-  /** A connection of another user of the member's host, who has said this. */
+  /**
+   * Connects to the Raft port from the member's own address, as another local user could, and sends
+   * the bytes. Returns the open socket.
+   */
   private static Socket connectAndSend(DaemonMember member, byte[] bytes) throws IOException {
     Socket socket = new Socket();
     socket.bind(new InetSocketAddress(member.host().address(), 0));

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A cluster in plain text gets a shared key while it runs, as the manual says. */
+/** Tests the manual's procedure for adding a shared key to a running plain-text cluster. */
 @Tag("share-8")
 @ExtendWith(ShowsLogsOnFailure.class)
 class KeyFileTest {

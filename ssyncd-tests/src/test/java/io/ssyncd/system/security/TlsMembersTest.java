@@ -19,7 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members come and are replaced in a cluster on TLS, with certificates made where the CA is. */
+/**
+ * Tests adding and replacing members in a TLS cluster, with certificates issued on the CA's host.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class TlsMembersTest {
@@ -41,7 +43,9 @@ class TlsMembersTest {
     }
     try (DaemonCluster cluster = spec.build()) {
       for (String end : List.of(".crt", ".key")) {
-        Files.delete(dir.resolve("tls/lb4" + end)); // of the cluster's beginning; it comes later
+        // Delete the certificate that the fixture created for lb4, because the test issues a new
+        // one later.
+        Files.delete(dir.resolve("tls/lb4" + end));
       }
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
@@ -77,7 +81,10 @@ class TlsMembersTest {
     return voters;
   }
 
-  /** As README says: made where the CA is, and copied to the member. */
+  /**
+   * Issues a certificate in the CA's directory and copies it to the member, as the documentation
+   * describes.
+   */
   private void issueCertificate(DaemonMember member) throws IOException {
     Path made = dir.resolve("made-for-" + member.name());
     ExternalCommand.run(

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real daemons on TLS, with certificates that {@code ssyncd tls} makes. */
+/** Tests real daemons that use TLS, with certificates created by {@code ssyncd tls}. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class TlsTest {
@@ -56,7 +56,8 @@ class TlsTest {
   private static void assertPlainTextPeerIsRejected(DaemonCluster cluster, DaemonMember member)
       throws IOException {
     try (Socket socket = new Socket()) {
-      // As another user of its host: from other addresses nobody is heard.
+      // Connect from the member's own address, because the daemon rejects connections from
+      // non-member addresses.
       socket.bind(new InetSocketAddress(member.host().address(), 0));
       socket.connect(new InetSocketAddress(member.host().address(), Host.PORT), 5000);
       socket.setSoTimeout(20_000);

@@ -7,11 +7,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** The daemon with one more kind of records, and a state machine beside its table. */
+/**
+ * Starts the ssyncd daemon with two sample plug-ins: a record kind and the {@link
+ * ReplicatedNameSet} state machine.
+ */
 public final class NamesDaemon {
   private NamesDaemon() {}
 
-  /** As the daemon's own. */
+  /** Registers the sample state machine and starts the daemon with the given arguments. */
   public static void main(String[] args) {
     Services.add(
         settings -> {

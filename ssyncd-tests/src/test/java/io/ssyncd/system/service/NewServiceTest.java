@@ -21,7 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 class NewServiceTest {
   @TempDir Path dir;
 
-  /** Ours in the place of the daemon's own, whose name becomes an argument. */
+  /**
+   * Returns JVM options that run {@link NamesDaemon} as the main class. The launcher's own main
+   * class name then becomes a program argument.
+   */
   private static String pluginJavaOptions() throws Exception {
     Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
     Path tests =
@@ -42,7 +45,10 @@ class NewServiceTest {
     return spec.build();
   }
 
-  /** Nobody reads it half. */
+  /**
+   * Asks a member to propose a name. The request file is renamed into place, so that the plug-in
+   * never reads a partial file.
+   */
   private static void add(DaemonMember by, String name) throws IOException {
     Path whole = Files.writeString(file(by, "new"), name);
     Files.move(whole, file(by, "add"), StandardCopyOption.ATOMIC_MOVE);
@@ -76,7 +82,7 @@ class NewServiceTest {
 
       Files.writeString(dir.resolve("lines-" + leader.name()).resolve("cellar"), "bob 10.0.0.2\n");
       cluster.awaitCount("custom", "cellar", 1);
-      // A purge has every member take a snapshot.
+      // A purge makes every member take a Raft snapshot.
       leader.runCtl("purge", "--key", "bob", "--yes").assertSuccess();
       awaitAll(cluster, "snapshots", "[anna]");
 

@@ -21,9 +21,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Names that all members know, and who leads: in files of each member. What is written into its
- * file {@code add} is proposed; {@code all} has the names, {@code leads} the epoch of its
- * leadership.
+ * A sample state machine that replicates a set of names and is driven through files on each member.
+ * A name written to the file {@code add} is proposed to the log. The file {@code all} lists the
+ * committed names, and {@code leads} holds the epoch in which this member became the leader.
  */
 final class ReplicatedNameSet implements ClusterService {
   private final Path directory;
@@ -50,7 +50,10 @@ final class ReplicatedNameSet implements ClusterService {
     var unused = poller.scheduleWithFixedDelay(() -> propose(link), 0, 20, TimeUnit.MILLISECONDS);
   }
 
-  /** A name that is not committed stays in its file, and is proposed again. */
+  /**
+   * Proposes the name in the file {@code add}. The file is deleted only after the commit, so a
+   * failed proposal is retried.
+   */
   private void propose(ClusterLink link) {
     Path add = directory.resolve("add");
     if (Files.exists(add)) {

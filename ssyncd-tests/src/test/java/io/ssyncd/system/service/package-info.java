@@ -1,4 +1,7 @@
-/** A state machine beside the table that the product does not know, on real daemons. */
+/**
+ * Tests a sample plug-in that adds its own replicated state machine to real daemons. Start with
+ * {@link NewServiceTest}.
+ */
 @NullMarked
 package io.ssyncd.system.service;
 

@@ -1,17 +1,17 @@
 package io.ssyncd.system.soak;
 
-/** What a soak does to a cluster. */
+/** The faults that the soak test injects into the cluster. */
 enum SoakFault {
-  /** {@code kill -9}; the daemon is started again. */
+  /** Kills the leader's daemon with SIGKILL and restarts it. */
   KILL_LEADER,
-  /** {@code kill -9}; the daemon is started again. */
+  /** Kills a follower's daemon with SIGKILL and restarts it. */
   KILL_FOLLOWER,
-  /** SIGSTOP for a few seconds, whoever it is. */
+  /** Suspends any member's daemon with SIGSTOP for a few seconds. */
   SUSPEND,
-  /** SIGTERM, then started again. */
+  /** Stops a daemon with SIGTERM and restarts it. */
   RESTART,
-  /** {@code switch master} at a follower. */
+  /** Transfers leadership by running {@code switch master} on a follower. */
   TRANSFER,
-  /** The Pound of a follower dies and comes back empty. */
+  /** Kills a follower's Pound and restarts it without sessions. */
   RESTART_POUND
 }

@@ -15,12 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Draws faults from a seed and does them, without waiting for their ends: {@link #tick} brings back
- * what is due. One member, {@link #longLivedMember}, is never killed nor restarted, so that one
- * process lives through the whole soak and what it holds can be compared over time; whatever else
- * happens to it.
+ * Injects random faults drawn from a seed, without waiting for recovery; {@link #tick} later
+ * restarts or resumes the affected daemons. The {@link #longLivedMember} suffers every fault except
+ * kills and restarts, so that its resource usage can be compared over the whole run.
  *
- * <p>Used by one thread.
+ * <p>Not thread-safe.
  */
 final class SoakFaultInjector {
   private static final Logger log = LoggerFactory.getLogger(SoakFaultInjector.class);
@@ -43,12 +42,12 @@ final class SoakFaultInjector {
     this.random = new SplittableRandom(seed);
   }
 
-  /** The one that lives on. */
+  /** Returns the member whose daemon is never killed or restarted. */
   DaemonMember longLivedMember() {
     return cluster.members().get(cluster.members().size() - 1);
   }
 
-  /** The next fault, to a cluster with this leader. */
+  /** Injects the next random fault, given the cluster's current leader. */
   void injectFault(DaemonMember leader) {
     SoakFault fault = SoakFault.values()[random.nextInt(SoakFault.values().length)];
     int draw = random.nextInt(Integer.MAX_VALUE);
@@ -62,7 +61,8 @@ final class SoakFaultInjector {
     switch (fault) {
       case KILL_LEADER, KILL_FOLLOWER -> {
         victim.kill();
-        // A daemon that is killed may leave its Pound deaf, and so, in time, all of them.
+        // Killing a daemon can make its Pound stop sending session events. Eventually that would
+        // affect every Pound.
         cluster.restartPoundIfNoneSendsEvents(victim);
         schedule(DEAD, victim::start);
       }
@@ -118,8 +118,8 @@ final class SoakFaultInjector {
   }
 
   /**
-   * Whether its daemon stands still, by our doing. Its Pounds wait for it, and so would whoever
-   * asks them for more than their counters.
+   * Returns whether this injector has suspended the member's daemon. The member's Pounds may then
+   * block, as would any request to them other than for counters.
    */
   boolean isSuspended(DaemonMember member) {
     return suspended.filter(member::equals).isPresent();
@@ -137,7 +137,10 @@ final class SoakFaultInjector {
     due.add(new ScheduledAction(System.nanoTime() + time.toNanos(), what));
   }
 
-  /** Does what is due; fails if a daemon died that nobody killed. */
+  /**
+   * Runs the scheduled restarts and resumes that are due. Fails if a daemon exited without being
+   * killed.
+   */
   void tick() {
     long now = System.nanoTime();
     for (ScheduledAction one : List.copyOf(due)) {
@@ -151,12 +154,15 @@ final class SoakFaultInjector {
     }
   }
 
-  /** Whether all that was struck was brought back. */
+  /**
+   * Returns whether all affected daemons have been restarted or resumed and all leadership
+   * transfers have finished.
+   */
   boolean isIdle() {
     return due.isEmpty() && transfers.stream().allMatch(CompletableFuture::isDone);
   }
 
-  /** How many of each, one line. */
+  /** Returns a one-line summary with the number of injected faults of each type. */
   String report() {
     long refused = transfers.stream().filter(t -> t.join().exit() != 0).count();
     int all = done.values().stream().mapToInt(Integer::intValue).sum();

@@ -17,15 +17,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks at the members' status several times a second, each from a thread of its own, so that one
- * that stands still hides nothing of the others; keeps the longest times in which the cluster did
- * not commit, and in which nobody collected. Safe for threads.
+ * Polls each member's status several times a second, and records the longest periods without a
+ * commit and without an ingesting leader. There is one thread for each member, so a suspended
+ * member does not delay the other polls. Thread-safe.
  */
 final class SoakMonitor implements AutoCloseable {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
-  /** A time in which something did not happen. */
+  /** A period without a commit or without an ingesting leader, and the fault that preceded it. */
   record Gap(Duration length, String after) {
     static final Gap NONE = new Gap(Duration.ZERO, "nothing");
 
@@ -73,7 +73,7 @@ final class SoakMonitor implements AutoCloseable {
             .toList();
   }
 
-  /** Begins; {@code farm} is the one whose events are counted. */
+  /** Starts monitoring the cluster. Session events are counted only for the given farm. */
   static SoakMonitor begin(DaemonCluster cluster, String farm) {
     return new SoakMonitor(cluster, farm);
   }
@@ -129,7 +129,10 @@ final class SoakMonitor implements AutoCloseable {
     collectedAt = now;
   }
 
-  /** Counters begin at nought with every process. */
+  /**
+   * Adds the member's new session events to the total. A daemon's counter restarts at zero when the
+   * daemon restarts.
+   */
   private void countEvents(String member, JsonNode status) {
     for (JsonNode source : status.path("sources")) {
       if (source.path("scope").asText().equals(farm)) {
@@ -140,7 +143,7 @@ final class SoakMonitor implements AutoCloseable {
     }
   }
 
-  /** Forgets all gaps so far: the start is none of them. */
+  /** Clears the statistics, so that the cluster's startup does not count as an outage. */
   synchronized void reset() {
     committedAt = System.nanoTime();
     stall = Gap.NONE;
@@ -151,12 +154,12 @@ final class SoakMonitor implements AutoCloseable {
     collectedEvents = 0;
   }
 
-  /** What was done to the cluster last, for the gaps that follow. */
+  /** Sets the description of the latest fault, which labels the stalls and outages that follow. */
   synchronized void setPhase(String what) {
     phase = what;
   }
 
-  /** Who collects in the newest term that anybody knows. */
+  /** Returns the name of the ingesting leader in the highest term that any member has reported. */
   synchronized Optional<String> leader() {
     return statuses.entrySet().stream()
         .filter(entry -> entry.getValue().path("term").asLong() == term)
@@ -165,25 +168,30 @@ final class SoakMonitor implements AutoCloseable {
         .findFirst();
   }
 
-  /** Whether somebody collects and every member answers and follows it. */
+  /**
+   * Returns whether there is an ingesting leader, and every member responds and names that leader.
+   */
   synchronized boolean allMembersFollowLeader(int members) {
     String leader = leader().orElse("");
     return statuses.size() == members
         && statuses.values().stream().allMatch(s -> s.path("leader").asText().equals(leader));
   }
 
-  /** The last status of a member; empty if it did not answer. */
+  /** Returns the member's latest status, or empty if it did not respond to the latest poll. */
   synchronized Optional<JsonNode> status(String member) {
     return Optional.ofNullable(statuses.get(member));
   }
 
-  /** The longest time without a commit while one leader collected; counts one that still lasts. */
+  /**
+   * Returns the longest period without a commit under one ingesting leader, including a stall that
+   * is still in progress.
+   */
   synchronized Gap longestCommitStall() {
     Gap open = new Gap(Duration.ofNanos(System.nanoTime() - committedAt), phase);
     return changedSinceCommit ? stall : stall.longer(open);
   }
 
-  /** The figures, one a line. */
+  /** Returns the commit and outage statistics as text for the test's log. */
   synchronized String report() {
     return """
     commits %d, terms begun %d, events collected %d

@@ -17,32 +17,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What each daemon takes of its host, once a minute, and whether that grows.
+ * Records each daemon's memory, thread, file descriptor and disk usage once a minute, and detects
+ * growth.
  *
- * <p>Safe for threads: samples are taken beside the thread that strikes, as a tool of the JVM takes
- * its time.
+ * <p>Thread-safe. Samples are taken outside the fault injection thread because jcmd is slow.
  */
 final class SoakResourceUsage {
   private static final Logger log = LoggerFactory.getLogger(SoakResourceUsage.class);
   private static final Pattern HEAP_USED = Pattern.compile("used (\\d+)K");
 
-  /** Fewer samples than these in a third of the run say nothing about growth. */
+  /** The minimum number of samples in a third of the run that is needed to judge growth. */
   private static final int MIN_SAMPLES = 3;
 
   private static final double TOLERANCE = 1.2;
 
   /**
-   * One member at one time.
+   * The resource usage of one member at one time.
    *
-   * @param seconds since the start
-   * @param pid its process
-   * @param leads then a collection of the heap is not asked for, which would cost leadership
-   * @param sessions in its table
-   * @param heapMb used; right after a full collection unless it leads
-   * @param residentMb VmRSS
-   * @param threads of the process
-   * @param files open descriptors
-   * @param diskMb its data directory
+   * @param seconds the time since the soak test started
+   * @param pid the daemon's process ID
+   * @param leads whether the member is the leader, on which no GC is forced because the pause could
+   *     cause an election
+   * @param sessions the number of replicated sessions
+   * @param heapMb the used heap, measured right after a full GC except on the leader
+   * @param residentMb the resident set size (VmRSS)
+   * @param threads the number of threads
+   * @param files the number of open file descriptors
+   * @param diskMb the size of the data directory
    */
   record Sample(
       long seconds,
@@ -74,7 +75,10 @@ final class SoakResourceUsage {
 
   private final List<Sample> samples = new ArrayList<>();
 
-  /** Takes a sample of a process; one that ends meanwhile gives none. */
+  /**
+   * Records the resource usage of a daemon. Records nothing if the process exits during the
+   * measurement.
+   */
   void sample(DaemonMember member, long pid, long seconds, boolean leads, int sessions) {
     try {
       if (!leads) {
@@ -129,14 +133,17 @@ final class SoakResourceUsage {
     }
   }
 
-  /** Files that are deleted meanwhile count as nothing. */
+  /**
+   * Returns the size of a directory tree in MiB. Files that are deleted during the walk count as
+   * zero.
+   */
   private static double sizeMb(Path directory) throws IOException {
     try (Stream<Path> all = Files.walk(directory)) {
       return all.mapToLong(file -> file.toFile().length()).sum() / 1024.0 / 1024;
     }
   }
 
-  /** All samples as a table. */
+  /** Returns all samples formatted as a text table. */
   synchronized String table() {
     StringBuilder table =
         new StringBuilder(
@@ -146,11 +153,11 @@ final class SoakResourceUsage {
   }
 
   /**
-   * What grew: the mean of the last third of the time is more than a fifth, and more than {@code
-   * slack} as well, above that of the second third; the first is for warming up.
+   * Returns a description of each resource whose usage grew on the member. Usage has grown if its
+   * mean in the last third of the run exceeds the mean in the second third by both 20 % and a fixed
+   * margin. The first third is warm-up.
    *
-   * @param seconds how long it went
-   * @return empty if nothing did
+   * @param seconds the duration of the run
    */
   synchronized List<String> growth(String member, long seconds) {
     List<String> grown = new ArrayList<>();

@@ -22,11 +22,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Half an hour of traffic with a fault every half minute: nothing that was acknowledged is lost,
- * nothing stands still, nothing grows.
+ * Runs 30 minutes of traffic with a fault every 30 seconds. No committed session may be lost,
+ * commits may not stall, and resource usage may not grow.
  *
- * <p>{@code ssyncd.soak.minutes} is its length, {@code ssyncd.seed} draws the same faults again;
- * who leads when one strikes is up to the cluster. The figures are in the test's output.
+ * <p>{@code ssyncd.soak.minutes} sets the duration. {@code ssyncd.seed} repeats the sequence of
+ * faults, but not the election results. The statistics appear in the test's output.
  */
 @Tag("soak")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -37,17 +37,23 @@ class SoakTest {
       Duration.ofMinutes(Integer.getInteger("ssyncd.soak.minutes", 30));
   private static final Duration FAULT_EVERY = Duration.ofSeconds(30);
 
-  /** Minutes' figures are taken this long after a fault: nobody is suspended any more. */
+  /** The delay between a fault and a resource sample. By then, no daemon is suspended any more. */
   private static final Duration SAMPLE_AFTER_FAULT = Duration.ofSeconds(20);
 
   private static final Duration SAMPLE_EVERY = Duration.ofMinutes(1);
 
-  /** How late a fault may be because the one before it is not got over. */
+  /**
+   * The longest time by which a fault may be postponed while the cluster recovers from the previous
+   * fault.
+   */
   private static final Duration RECOVERY = Duration.ofMinutes(1);
 
   private static final Duration LONGEST_STALL = Duration.ofSeconds(5);
 
-  /** A session's life, 180 s of grace for what no Pound deletes, 10,000 of that each 30 s. */
+  /**
+   * The time allowed for all sessions to expire. It covers the session TTL, a grace period of 180 s
+   * for sessions that no Pound deletes, and their removal at 10,000 sessions every 30 s.
+   */
   private static final Duration DRAIN = Duration.ofMinutes(12);
 
   private static final Duration TICK = Duration.ofMillis(50);
@@ -111,7 +117,10 @@ class SoakTest {
     traffic.stop();
   }
 
-  /** Whether the cluster is whole and the last fault is over. */
+  /**
+   * Advances the traffic, faults and sampling by one step. Returns whether the cluster has fully
+   * recovered and no marker sessions await their commit.
+   */
   private boolean tick() {
     faults.tick();
     Optional<DaemonMember> leader = leader();
@@ -130,7 +139,10 @@ class SoakTest {
     return whole && !marking;
   }
 
-  /** Before each fault the leader's Pound must hold all marks so far, and gets new ones. */
+  /**
+   * Before each fault, asserts that the leader's Pound has all earlier marker sessions, and creates
+   * new ones. A later call injects the fault once the new markers are committed.
+   */
   private void injectFaultAfterMarkersCommit(DaemonMember leader) {
     if (!marking) {
       assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
@@ -199,7 +211,10 @@ class SoakTest {
     assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
   }
 
-  /** No session stays behind that nobody asked for any more. */
+  /**
+   * Asserts that every traffic session eventually expires from the replicated state, while the
+   * marker sessions remain.
+   */
   private void assertAllSessionsExpire() {
     Awaitility.await()
         .pollInSameThread()

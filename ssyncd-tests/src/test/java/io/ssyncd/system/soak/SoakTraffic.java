@@ -9,31 +9,35 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What clients do during a soak: requests at a steady rate, at whoever leads. A round of keys is
- * requested twice, so that half of the requests make sessions and half refresh one that is old
- * enough for the refresh to be replicated; then it is left to expire. Beside that, marks: sessions
- * that never expire, and that count as acknowledged once the leader's table holds them.
+ * Sends client requests at a steady rate to the current leader's Pound during the soak test. Each
+ * round requests its keys twice: first to create sessions, then late enough for the refreshes to be
+ * replicated. Those sessions then expire. This class also creates marker sessions, which outlive
+ * the test and must never be lost once committed.
  *
- * <p>Used by one thread.
+ * <p>Not thread-safe.
  */
 final class SoakTraffic {
-  /** The farm with the traffic. */
+  /** The name of the farm that receives the steady traffic. */
   static final String FARM = "f1";
 
-  /** Sessions live for 75 s: a refresh after 5 s is more than a twentieth of that. */
+  /**
+   * The specification of the traffic farm, with a session TTL of 75 s. A refresh after 5 s is
+   * replicated because 5 s exceeds a twentieth of the TTL.
+   */
   static final String SHAPE = "2x75,3x75/2x75";
 
-  /** The farm of the marks. */
+  /** The name of the farm that holds the marker sessions, which must survive every fault. */
   static final String MARKS = "kept";
 
-  /** Requests a second. */
+  /** The request rate, in requests per second. */
   static final int RATE = 5_000;
 
   private static final int ROUND_SECONDS = 10;
   private static final int MARKS_A_TIME = 20;
 
   /**
-   * Pound sweeps each minute; then a change of leader would leave a minute's sessions to expire.
+   * How often the test makes Pound expire sessions. With Pound's own interval of one minute, each
+   * leader change would leave a minute's worth of expired sessions behind.
    */
   private static final Duration SWEEP = Duration.ofSeconds(5);
 
@@ -44,7 +48,10 @@ final class SoakTraffic {
   private int markings;
   private int acknowledged;
 
-  /** Sends the next round, if it is time or somebody else leads now. */
+  /**
+   * Starts the next round of requests if the current round is over or the leader has changed. Also
+   * triggers Pound's session expiry when it is due.
+   */
   void tick(DaemonMember leader) {
     long now = System.nanoTime();
     if (now - nextSweep >= 0) {
@@ -66,19 +73,25 @@ final class SoakTraffic {
                 .formatted(RATE, ROUND_SECONDS, rounds++, RATE * ROUND_SECONDS / 2));
   }
 
-  /** Ends the traffic at the last leader. */
+  /** Stops the traffic to the most recent leader. */
   void stop() {
     if (at != null) {
       stop(at);
     }
   }
 
-  /** A new rate takes the place of the one before; this is as little as there can be. */
+  /**
+   * Stops the member's traffic by replacing the running rate command with the smallest possible
+   * one, a single request.
+   */
   private static void stop(DaemonMember member) {
     member.pound(FARM).command("rate 1 1 last- 1");
   }
 
-  /** Makes the next marks at the leader, or those again that nobody acknowledged. */
+  /**
+   * Creates the next batch of marker sessions in the leader's Pound, or repeats the previous batch
+   * if it was not confirmed.
+   */
   void createMarkerSessions(DaemonMember leader) {
     for (int i = 0; i < MARKS_A_TIME; i++) {
       leader.pound(MARKS).command("request 0/0 " + key(acknowledged + i));
@@ -86,7 +99,10 @@ final class SoakTraffic {
     markings++;
   }
 
-  /** Whether the leader's table has the marks that were made last; they count from then on. */
+  /**
+   * Returns whether the leader's count of replicated marker sessions includes the latest batch. If
+   * so, that batch must survive from now on.
+   */
   boolean confirmMarkers(int inTable) {
     if (inTable < acknowledged) {
       throw new AssertionError(inTable + " marks in a leader's table, " + acknowledged + " before");
@@ -98,12 +114,17 @@ final class SoakTraffic {
     return false;
   }
 
-  /** How many marks must be there for ever. */
+  /**
+   * Returns the number of committed marker sessions, all of which must survive until the test ends.
+   */
   int markerCount() {
     return acknowledged;
   }
 
-  /** Those that the Pound of a member lacks, in hexadecimal as a dump shows them. */
+  /**
+   * Returns the hexadecimal keys of the committed marker sessions that are missing from the
+   * member's Pound.
+   */
   Set<String> missingMarkers(DaemonMember member) {
     Set<String> missing = new HashSet<>();
     for (int i = 0; i < acknowledged; i++) {
@@ -121,7 +142,7 @@ final class SoakTraffic {
     return HexFormat.of().formatHex(text.getBytes(StandardCharsets.ISO_8859_1));
   }
 
-  /** One line. */
+  /** Returns a one-line summary of the traffic rounds and marker sessions. */
   String report() {
     return rounds + " rounds of traffic, " + acknowledged + " marks in " + markings + " goes\n";
   }

@@ -10,7 +10,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** {@code ssyncdctl import ADDRESS --follow} in the background, as in a terminal that stays. */
+/**
+ * Runs {@code ssyncdctl import ADDRESS --follow} as a background process and captures its output.
+ */
 public final class BackgroundImport implements AutoCloseable {
   private final Process process;
   private final CompletableFuture<String> out = new CompletableFuture<>();
@@ -46,9 +48,14 @@ public final class BackgroundImport implements AutoCloseable {
     }
   }
 
-  /** Ends it as Ctrl-C would; what it said. */
+  /**
+   * Stops the import with SIGTERM, which has the same effect as Ctrl-C, and returns its standard
+   * output.
+   */
   public String end() {
-    process.toHandle().destroy(); // the process' own would close what is to be read
+    // The process handle is used above because Process.destroy() would close the output stream
+    // before it is read.
+    process.toHandle().destroy();
     return out.orTimeout(60, TimeUnit.SECONDS).join();
   }
 

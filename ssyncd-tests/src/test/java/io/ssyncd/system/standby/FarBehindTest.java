@@ -26,8 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A member that was away for longer than the log of the others reaches back: it can be filled by a
- * snapshot alone. The log's files are small here, so that this takes seconds and not a day.
+ * Tests a member that was down for so long that the others have compacted the log entries it needs,
+ * so it must install a snapshot (Raft paper, section 7). Small log segments make compaction happen
+ * within seconds.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -72,7 +73,10 @@ class FarBehindTest {
     cluster.close();
   }
 
-  /** Asked for again and again, it makes traffic until so it is. */
+  /**
+   * Adds a batch of sessions and returns whether all running members have compacted their Raft
+   * logs. The caller polls until they have.
+   */
   private boolean addTrafficAndCheckLogsCompacted() {
     leader.pound("f1").generateTraffic("upto-" + held + "-", AT_ONCE);
     held += AT_ONCE;
@@ -88,12 +92,14 @@ class FarBehindTest {
           .findFirst()
           .orElse(member.dataDirectory().resolve(name));
     } catch (IOException | UncheckedIOException e) {
-      // Files come and go meanwhile.
+      // The daemon may delete files during the directory walk.
       return member.dataDirectory().resolve(name);
     }
   }
 
-  /** The index of the newest snapshot among a member's files, whole or not. */
+  /**
+   * Returns the index of the member's newest Raft snapshot file, even if that file is incomplete.
+   */
   private static OptionalLong snapshot(DaemonMember member) {
     Path log = file(member, "ssyncd.meta").getParent();
     long newest = 0;
@@ -103,7 +109,7 @@ class FarBehindTest {
             Math.max(newest, Long.parseLong(file.getFileName().toString().replaceAll("\\D", "")));
       }
     } catch (NoSuchFileException e) {
-      return OptionalLong.empty(); // it is empty, or only just starts
+      return OptionalLong.empty(); // The data directory was wiped, or the daemon is still starting.
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -135,7 +141,7 @@ class FarBehindTest {
       log.info("killed {} with the snapshot at {}", away.name(), snapshot(away));
       away.start();
       assertCaughtUpFromSnapshot();
-      // And once more from the beginning.
+      // Wipe the member so that the next iteration needs a snapshot again.
       away.kill();
       away.deleteDataDirectory();
     }
@@ -153,7 +159,10 @@ class FarBehindTest {
     assertCaughtUpFromSnapshot();
   }
 
-  /** Starts it and waits until bytes of a snapshot are written; a part from before is dropped. */
+  /**
+   * Starts the lagging member and waits until it writes to a snapshot file. Partial files from
+   * before {@code beganMs} are ignored.
+   */
   private void awaitSnapshotSince(long beganMs) {
     away.start();
     cluster.awaitThat("a snapshot arrives", () -> growsSince(beganMs));
@@ -165,11 +174,16 @@ class FarBehindTest {
           .filter(file -> file.getFileName().toString().contains(".snapshot"))
           .anyMatch(file -> file.toFile().lastModified() >= beganMs);
     } catch (IOException | UncheckedIOException e) {
-      return false; // files come and go, and an emptied directory is there in a moment
+      // The daemon may delete files during the walk, or may not have re-created its data directory
+      // yet.
+      return false;
     }
   }
 
-  /** Lets some milliseconds pass, so that the kill comes at another point each time. */
+  /**
+   * Busy-waits for the given time, so that each kill hits a different point of the snapshot
+   * transfer.
+   */
   private static void spin(int millis) {
     long end = System.nanoTime() + millis * 1_000_000L;
     while (System.nanoTime() - end < 0) {

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A follower that goes and comes. */
+/**
+ * Tests that a follower catches up after a restart and can write the replicated sessions to its
+ * Pound.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class FollowerTest {

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Real xt_recent tables of a stock kernel, on three balancers apart. */
+/**
+ * Tests the replication of real xt_recent tables on an unpatched kernel, with three balancers in
+ * separate network namespaces.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class KernelTablesTest {
@@ -51,7 +54,7 @@ class KernelTablesTest {
         ClusterSpec.in(dir).disableStandbySync().onHosts(network.hosts()).enableRecent().build();
   }
 
-  /** All daemons run, and no table holds anything. */
+  /** Starts any stopped daemons and empties all xt_recent tables. */
   @BeforeEach
   void clear() {
     leader = cluster.start().awaitLeader();
@@ -121,7 +124,10 @@ class KernelTablesTest {
     assertThat(addresses(kernel, "T6")).hasSize(1);
   }
 
-  /** An entry taken out and one put in. */
+  /**
+   * The test deletes one replicated entry from the follower's kernel table and adds one
+   * unreplicated entry.
+   */
   @Test
   void dryRunReportsAndWriteRestoresEntryDeletedFromFollowerKernel() throws Exception {
     for (int i = 1; i <= MANY; i++) {
@@ -224,7 +230,7 @@ class KernelTablesTest {
     assertThat(hitCount(successor)).isEqualTo(1);
   }
 
-  /** Of the one entry that there is. */
+  /** Returns the number of packet timestamps in the only replicated xt_recent entry. */
   private static int hitCount(DaemonMember member) throws IOException {
     JsonNode shown =
         JSON.readTree(member.runCtl("-o", "json", "show", "recent").assertSuccess().out());

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code http.materialise = continuous}: followers' Pounds keep up, with or without traffic. */
+/**
+ * Tests standby sync for Pound ({@code http.materialise = continuous}): followers' Pounds receive
+ * the replicated sessions, whether or not they serve clients themselves.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class PoundStandbySyncSystemTest {

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code recent.materialise = continuous}: followers' real tables keep up without a command. */
+/**
+ * Tests standby sync for xt_recent ({@code recent.materialise = continuous}): followers' kernel
+ * tables are updated automatically.
+ */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RecentStandbySyncSystemTest {
@@ -84,7 +87,8 @@ class RecentStandbySyncSystemTest {
 
     DaemonMember follower = cluster.followers().get(0);
     command(network.of(follower), "+192.0.2.99");
-    // The look of each minute may come first and repair it.
+    // Retry, because standby sync's once-a-minute scan may restore the deleted entry before the dry
+    // run sees it.
     JsonNode dry =
         cluster.await("a row that a hand took out", () -> dryRunWithout(follower, "203.0.113.30"));
     assertThat(dry.path("extra").asInt()).as("put in by hand").isEqualTo(1);

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A real daemon on a small disk that fills: it warns, waits for room, and says why. */
+/**
+ * Tests a real daemon on a small disk that fills up. The daemon must warn, pause until space is
+ * freed, and report the reason.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class FullDiskTest {
@@ -57,7 +60,7 @@ class FullDiskTest {
       cluster.awaitThat("a node that has stopped", () -> member.hasWarning("disk-full"));
       assertReportsDiskFull(member);
 
-      // So does one that is started meanwhile.
+      // A daemon that starts while the disk is full must report the same condition.
       assertThat(member.stop()).isEqualTo(TOLD_TO_END);
       member.start();
       cluster.awaitThat("a node that does not start", () -> member.hasWarning("disk-full"));
@@ -67,7 +70,7 @@ class FullDiskTest {
       cluster.awaitLeader();
       cluster.awaitThat("a healthy node", () -> member.runCtl("health").exit() == 0);
 
-      // Once more, in the process that has waited.
+      // Fill the disk again, to check that the same process can pause and recover a second time.
       filler = fillTo(BOUND_MIB / 2);
       cluster.awaitThat("a node that has stopped again", () -> member.hasWarning("disk-full"));
       Files.delete(filler);

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** As many sessions as {@code http.max-sessions} allows by default, with a heap for them. */
+/**
+ * Tests that a daemon with a large enough heap holds as many sessions as {@code http.max-sessions}
+ * allows by default.
+ */
 @Tag("share-8")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ManySessionsTest {

@@ -24,7 +24,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a daemon does not start with: exit code 78 (75 if it may pass), and a message. */
+/**
+ * Tests the conditions under which the daemon refuses to start. It must print the reason and exit
+ * with 78, or with 75 if the condition may be temporary.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class RefusedStartTest {
@@ -113,7 +116,7 @@ class RefusedStartTest {
   void readErrorInDataDirectoryExitsWithTemporaryFailure() throws IOException {
     DaemonMember member = singleMember(spec());
     Files.createDirectories(member.dataDirectory());
-    // Whoever reads its own memory from the beginning is told of an input/output error.
+    // Reading /proc/self/mem from offset 0 always fails with an I/O error.
     Path unused =
         Files.createSymbolicLink(
             member.dataDirectory().resolve("identity"), Path.of("/proc/self/mem"));

@@ -42,8 +42,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Starts this build on the disks that a release's members left. The logs contain the members'
- * addresses, so the members run in network namespaces with those addresses.
+ * Starts the current build on the data directories that an earlier release wrote. The Raft logs
+ * contain the members' addresses, so the members run in network namespaces with those addresses.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -51,7 +51,7 @@ class ReleasedClusterTest {
   private static final int FIRST_PORT = 27710;
 
   /**
-   * No member has this VIP, so no leader collects, and the stored records keep their timestamps.
+   * No member holds this VIP, so no leader ingests and the stored records keep their timestamps.
    */
   private static final String WITHOUT_TRAFFIC = "promotion.vip = [\"192.0.2.1\"]";
 
@@ -99,7 +99,8 @@ class ReleasedClusterTest {
       assertFileHistory(testbed, leader, expected);
       TestbedRequests.sendExpectingSuccess(leader, request("digest"));
 
-      // A restore keeps records that were used after the save, so the table is emptied first.
+      // Clear all records first, because a restore keeps records that were used after the snapshot
+      // was saved.
       for (RecordStore store : testbed.stores()) {
         TestbedRequests.sendExpectingSuccess(leader, request("clear").put("kind", store.kind()));
       }
@@ -110,7 +111,10 @@ class ReleasedClusterTest {
     }
   }
 
-  /** Waits until a leader has written its Pound and kernel. */
+  /**
+   * Waits until a leader has restored the replicated records to its Pound and kernel, and returns
+   * that leader.
+   */
   private static DaemonMember awaitPromotion(DaemonCluster cluster) {
     return cluster.await(
         "a leader in state VERIFIED that all members follow",
@@ -149,7 +153,7 @@ class ReleasedClusterTest {
     }
   }
 
-  /** Checks every stored generation, then replicates a new one on top of them. */
+  /** Checks every stored dataset snapshot, then replicates a new snapshot on top of them. */
   private static void assertDataset(ReleaseTestbed testbed, DaemonMember leader, JsonNode expected)
       throws IOException {
     List<JsonNode> generations = list(expected.required("generations"));
@@ -245,7 +249,10 @@ class ReleasedClusterTest {
     return JSON.convertValue(listings, new TypeReference<>() {});
   }
 
-  /** The log of the first release also says that the farm "extra" is to be collected. */
+  /**
+   * Builds a cluster on the first release's data. That release's Raft log enables ingest for the
+   * farm "extra", so the cluster needs that farm.
+   */
   private DaemonCluster firstReleaseCluster(NetworkNamespace network, ReleasedDataArchive released)
       throws Exception {
     ClusterSpec spec =

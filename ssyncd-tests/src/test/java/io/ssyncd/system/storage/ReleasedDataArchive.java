@@ -11,13 +11,14 @@ import java.util.List;
 /**
  * The data that the three members of a release stored.
  *
- * @param directory the unpacked archive: a data directory for each member, and a saved table
- * @param expected what the release reported last. Every release has {@code digest} and the counts
- *     in {@code sessions}. {@link io.ssyncd.testkit.release.StoredDataRecorder} adds the full
- *     contents.
+ * @param directory the unpacked archive, with each member's data directory and a file from {@code
+ *     snapshot save}
+ * @param expected the state that the release last reported. Every release has {@code digest} and
+ *     the counts in {@code sessions}. {@link io.ssyncd.testkit.release.StoredDataRecorder} adds the
+ *     full contents.
  */
 public record ReleasedDataArchive(Path directory, JsonNode expected) {
-  /** A file of a release's baseline. */
+  /** Returns the path of a test resource that was recorded from the given release. */
   public static Path resource(String release, String file) {
     return Path.of("src/test/resources/released", release, file);
   }

@@ -24,7 +24,7 @@ class ResidentMemoryTest {
 
   @TempDir Path dir;
 
-  /** As the distribution starts it: no option of the JVM is ours. */
+  /** Runs the daemons with the distribution's default JVM options instead of the test defaults. */
   @Test
   void residentMemoryStaysUnder400MbWithHundredThousandSessions() {
     try (DaemonCluster cluster =

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code kill -9} of a daemon while {@code ssyncdctl snapshot} saves or restores: a good file is
- * never replaced by a part of one, nor a table by an empty one.
+ * Kills a daemon while {@code ssyncdctl snapshot} saves or restores. A partial file must never
+ * replace a valid file, and the replicated state must never be left empty.
  */
 @Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -62,7 +62,10 @@ class SnapshotKillsTest {
     cluster.close();
   }
 
-  /** Whether a file is a whole one; a restore of what is held already changes nothing. */
+  /**
+   * Asserts that a saved snapshot is complete by restoring it. The cluster already holds the same
+   * sessions, so its state does not change.
+   */
   private static void assertRestorable(Path file) {
     DaemonMember by = cluster.followers().get(0);
     assertThat(by.runCtl("snapshot", "restore", file.toString()).assertSuccess().err())
@@ -72,10 +75,10 @@ class SnapshotKillsTest {
   }
 
   /**
-   * Kills a daemon while the command that it carries out runs, soon after something is seen of
-   * that, and a little later each time.
+   * Runs an {@code ssyncdctl} command and kills the member's daemon up to 20 ms, chosen at random,
+   * after {@code begun} becomes true.
    *
-   * @return whether the command was broken off
+   * @return whether the kill interrupted the command
    */
   private boolean killDuringCommand(DaemonMember member, BooleanSupplier begun, String... words) {
     CompletableFuture<ExternalCommand.Result> command = supplyAsync(() -> member.runCtl(words));

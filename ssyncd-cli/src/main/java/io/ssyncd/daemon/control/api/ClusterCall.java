@@ -13,8 +13,8 @@ import java.util.concurrent.TimeoutException;
 /** Waits for the result of an asynchronous cluster request, with a timeout. */
 public final class ClusterCall {
   /**
-   * A commit normally takes milliseconds, so reaching this timeout indicates that there is no
-   * quorum.
+   * How long a command waits for its change to be committed to the Raft log. A commit normally
+   * takes milliseconds, so a timeout indicates that there is no quorum.
    */
   public static final long COMMIT_TIMEOUT_SECONDS = 10;
 

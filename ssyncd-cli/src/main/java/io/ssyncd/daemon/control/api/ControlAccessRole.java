@@ -12,11 +12,19 @@ import java.util.Set;
  * kernel's file permissions decide who gets the role. Used by both the daemon and ssyncdctl.
  */
 public enum ControlAccessRole {
-  /** May run only read-only commands. */
+  /**
+   * The role of the Unix group in {@code control.viewers}, which may run only read-only commands.
+   */
   VIEWERS,
-  /** May run all commands, but may not see secret session keys. */
+  /**
+   * The role of the Unix group in {@code control.group}, which may run all commands but may not see
+   * secret session keys.
+   */
   GROUP,
-  /** May run all commands and see secret session keys. */
+  /**
+   * The role of root, the daemon's user and the Unix group in {@code control.secrets}, which may
+   * run all commands and see secret session keys.
+   */
   SECRETS;
 
   /** The commands that never change state, whatever their arguments. */

@@ -80,8 +80,9 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
   }
 
   /**
-   * Must be called before adding client-supplied sessions, because a client could test guesses of
-   * secret keys by watching the session count.
+   * Checks that the client may add sessions to the cluster, as an import or restore does. An
+   * unauthorized client could otherwise test guesses of secret keys by adding them and watching the
+   * session count.
    *
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */

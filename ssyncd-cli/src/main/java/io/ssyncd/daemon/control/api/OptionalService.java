@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The commands, metrics and status of an optional service, such as file sets or datasets. Used
- * after the member has started.
+ * Supplies the control commands, metrics and status of an optional service, such as file sets or
+ * datasets. The daemon calls these methods only after the member has started.
  */
 public interface OptionalService extends StatusPart, AutoCloseable {
   /** Returns the service's control socket handlers, keyed by command name. */

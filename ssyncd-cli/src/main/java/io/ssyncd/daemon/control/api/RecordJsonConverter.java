@@ -55,16 +55,16 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the alias that reports show in place of a session key. The alias is the same whether
-   * the record identifies its service by label or by position.
+   * Returns the alias that reports show in place of a session key. The alias does not depend on
+   * whether the record stores its Pound service as a label or as a position in pound.cfg.
    */
   public String keyAlias(SessionKey key) {
     return KeyName.of(localView.here(key).orElse(key));
   }
 
   /**
-   * Returns the fields that identify the record's listener and service, as the local proxy knows
-   * them if possible.
+   * Returns the fields that identify the record's listener and service. Uses the local proxy's
+   * configuration if it has the service, and the replicated values otherwise.
    */
   public Fields serviceFields(SessionKey key) {
     Fields localFields = localView.part(key);
@@ -81,8 +81,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the fields that identify the record's backend, as the local proxy knows them if
-   * possible.
+   * Returns the fields that identify the record's backend. Uses the local proxy's configuration if
+   * it has the backend, and the replicated values otherwise.
    */
   public Fields backendFields(SessionRecord record) {
     Fields localFields = localView.target(record);

@@ -93,7 +93,10 @@ public final class SecretRedactor {
     return new SecretRedactor(secret, json, access.canSeeSecrets(), reveal);
   }
 
-  /** Returns a view that never shows secret keys, even to a caller who may see them. */
+  /**
+   * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
+   * them.
+   */
   static SecretRedactor withoutRevealing(
       Predicate<SessionKey> secret, RecordJsonConverter json, ControlClientCredentials access) {
     return new SecretRedactor(secret, json, access.canSeeSecrets(), /* reveal= */ false);
@@ -149,8 +152,8 @@ public final class SecretRedactor {
    * @param equal whether the search text equals the session key
    */
   public boolean filterKeyMatch(SessionKey key, boolean equal) {
-    // The skipped flag must not depend on whether the key matched, or the flag would confirm a
-    // guessed key.
+    // Set the skipped flag whether or not the secret key matched. Otherwise the flag would confirm
+    // a guessed key to an unauthorized client.
     if ((equal || !skipped) && isForbiddenToClient(key)) {
       skipped = true;
       return false;
@@ -169,9 +172,9 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns the function that formats state digests for this client. A digest could confirm a
-   * guessed key, so an unauthorized client gets an opaque alias if secret keys exist. Aliases are
-   * stable until the daemon restarts.
+   * Returns the function that formats checksums of the replicated state for this client. A checksum
+   * could confirm a guessed secret key, so an unauthorized client gets an opaque alias instead if
+   * secret keys exist. Aliases are stable until the daemon restarts.
    */
   public UnaryOperator<String> digestFormatter(TableView table) {
     return hasKeysForbiddenToClient(table)
@@ -186,8 +189,8 @@ public final class SecretRedactor {
   }
 
   /**
-   * Checks only one key per Pound service, because all sessions of a service have the same session
-   * type.
+   * Returns whether a farm, table or map contains a secret key that this client may not see. Checks
+   * only one key per Pound service, because all sessions of a service have the same session type.
    */
   private boolean isForbiddenToClient(Scope scope, TableView table) {
     Set<Fields> parts = new HashSet<>();

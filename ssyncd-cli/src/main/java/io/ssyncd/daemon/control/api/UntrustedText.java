@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.api;
 
 /** Quotes, escapes and truncates untrusted text so that it is safe in a log or on a terminal. */
 public final class UntrustedText {
-  /** Longer text is truncated. */
+  /** The maximum number of characters of untrusted text to show. Longer text is truncated. */
   private static final int MAX_CHARS = 80;
 
   private UntrustedText() {}

@@ -14,8 +14,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles the {@code maintenance} request. Entering maintenance mode first waits until another
- * member serves.
+ * Handles the {@code maintenance} request, which turns maintenance mode on or off. Before entering
+ * the mode, the member gives up leadership and waits until another member has taken over.
  */
 public final class MaintenanceHandler implements ControlHandler {
   private final SyncNode node;

@@ -54,8 +54,8 @@ final class PlannedHandover {
   }
 
   /**
-   * Returns the reason of the failed readiness check that {@code --force} overrode, or null if no
-   * check failed.
+   * Returns why the next leader was not ready, if {@code --force} made the transfer proceed anyway.
+   * Returns null if the next leader was ready.
    */
   @Nullable String overriddenSafetyCheck() {
     return overruled;

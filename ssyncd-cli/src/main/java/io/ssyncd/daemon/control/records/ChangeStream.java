@@ -53,10 +53,13 @@ final class ChangeStream implements TableListener {
   private volatile boolean evicted;
 
   /**
+   * Creates a stream for one client.
+   *
    * @param filter selects the changes to send
-   * @param masked redacts secret session keys
-   * @param existsUnderOtherKey tests whether the same session exists under another key; a session
-   *     whose key only changed from positions to labels is not reported as deleted
+   * @param masked hides secret session keys
+   * @param existsUnderOtherKey tests whether a deleted session still exists under another key, as
+   *     when its service is now identified by label instead of by position; such a deletion is not
+   *     reported
    */
   ChangeStream(
       ChangeFilter filter, SecretRedactor masked, Predicate<SessionKey> existsUnderOtherKey) {
@@ -66,8 +69,8 @@ final class ChangeStream implements TableListener {
   }
 
   /**
-   * An applied log entry. {@code restored} is true if a snapshot replaced the whole replicated
-   * state instead.
+   * A queued change to the replicated state: either an applied log entry or, if {@code restored} is
+   * true, a snapshot that replaced the entire state.
    */
   private record AppliedEntry(long index, @Nullable Entry entry, boolean restored) {
     static AppliedEntry ofEntry(long index, @Nullable Entry entry) {

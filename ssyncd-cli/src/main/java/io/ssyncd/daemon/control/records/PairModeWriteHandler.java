@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Handles the {@code write} request in pair mode, with the behavior that failover scripts for the
- * legacy C++ ssyncd expect.
+ * Handles the {@code write} request in pair mode (two members without a configuration file), with
+ * the behavior that failover scripts for the legacy C++ ssyncd expect.
  *
  * <ul>
  *   <li>Without a quorum, which needs both members, records are restored from the local replica, as
@@ -74,8 +74,8 @@ public final class PairModeWriteHandler implements ControlHandler {
   }
 
   /**
-   * Returns whether the request covers whole record kinds for which replication is not started and
-   * no records exist.
+   * Returns whether the request names no single farm or table, and the requested record kinds have
+   * no records and are not being replicated.
    */
   private boolean hasNothingToWrite(WriteRequest writeRequest) {
     return writeRequest.scope() == null

@@ -42,8 +42,8 @@ final class RecordDisplayOrder {
    * A record with its sort key.
    *
    * @param name the alias of a hidden session key, or null if the key is shown
-   * @param key the key as the local proxy knows it, because stored keys may identify a service by
-   *     label or by position
+   * @param key the key translated to the local proxy's configuration, so that keys sort
+   *     consistently whether they store their service as a label or as a position
    */
   private record SortableRecord(@Nullable String name, SessionKey key, SessionRecord record)
       implements Comparable<SortableRecord> {
@@ -86,8 +86,8 @@ final class RecordDisplayOrder {
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
       Collection<SessionRecord> records, RecordJsonConverter json) {
-    // Group by stored service first, so that the local service name is looked up once per service
-    // instead of once per session.
+    // Group by the service as stored in the replicated state first, so that its local name is
+    // looked up once per service instead of once per session.
     Map<ServiceKey, List<SessionRecord>> kept = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

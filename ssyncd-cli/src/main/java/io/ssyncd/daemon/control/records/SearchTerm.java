@@ -107,8 +107,8 @@ final class SearchTerm {
       return true;
     }
     boolean equal = text.equals(utf8) || text.equals(latin1);
-    // An IP address can be compared without a permission check, because Base64 credentials never
-    // look like one.
+    // Searching for an IP address needs no permission check, because a secret key (Base64
+    // credentials) never looks like an IP address.
     return address != null ? equal : !aliasOnly && redactor.filterKeyMatch(key, equal);
   }
 

@@ -51,12 +51,14 @@ public final class StartStopHandlers {
   }
 
   /**
-   * Commits the operation. The response field {@code first} is true if nothing of this record kind
-   * was being replicated before, which the legacy output format needs.
+   * Commits the start or stop operation to the Raft log and sends the response. The response field
+   * {@code first} is true if nothing of this record kind was being replicated before; ssyncdctl
+   * needs it to imitate the output of the legacy C++ tool.
    */
   private void commitAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    // Use the applied replicated state, because the local connections open and close with a delay.
+    // Read the replicated state to see what is started, because the local connections to Pound and
+    // the kernel follow it with a delay.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     ClusterCall.await(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));

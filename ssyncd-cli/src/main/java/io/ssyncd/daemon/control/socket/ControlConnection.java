@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * one thread, except for {@link #hasTimedOut}, {@link #evict} and {@link #close}.
  */
 public final class ControlConnection implements ControlResponse, AutoCloseable {
-  /** Items are sent in chunks of about this size. */
+  /** The number of buffered response bytes at which the buffer is sent to the client. */
   private static final int CHUNK_BYTES = 32 * 1024;
 
   /** The number of bytes that {@link #isStopRequested} reads and discards per call. */
@@ -51,7 +51,10 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   /** True until the request line has been read. */
   private volatile boolean readingRequest = true;
 
-  /** Stops a long-lived streaming response. Null if the response is not long-lived. */
+  /**
+   * The callback that stops a long-lived streaming response when a newer client needs the
+   * connection slot. Null if the response is not long-lived.
+   */
   private volatile @Nullable Runnable evictionCallback;
 
   private volatile boolean evicted;
@@ -212,7 +215,9 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   }
 
   private void beginClientWait() {
-    waitingSince = System.nanoTime() | 1; // The value 0 means that no wait is in progress.
+    // Setting the lowest bit ensures that the timestamp is never 0, which means that no wait is in
+    // progress.
+    waitingSince = System.nanoTime() | 1;
   }
 
   private void endClientWait() {

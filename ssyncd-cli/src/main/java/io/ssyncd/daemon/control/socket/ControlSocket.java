@@ -44,7 +44,7 @@ public final class ControlSocket implements AutoCloseable {
    */
   public static final int MAX_CONNECTIONS = 32;
 
-  /** Larger requests are refused. */
+  /** The maximum size of a request line. Larger requests are refused. */
   public static final int MAX_REQUEST_BYTES = 64 * 1024;
 
   /** A client that stops reading its response for this long is disconnected. */

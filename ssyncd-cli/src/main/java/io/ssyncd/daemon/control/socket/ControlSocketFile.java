@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
 /** Creates the control socket file, sets its group and permissions, and removes a stale socket. */
 final class ControlSocketFile {
   /**
-   * The file type mask {@code S_IFMT}, followed by the socket type {@code S_IFSOCK}; see inode(7).
+   * The mask {@code S_IFMT}, which selects the file type in a file's mode; see inode(7). The next
+   * constant is the socket type {@code S_IFSOCK}.
    */
   private static final int FILE_TYPE = 0170000;
 

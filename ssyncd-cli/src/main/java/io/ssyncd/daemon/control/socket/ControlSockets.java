@@ -56,7 +56,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
       } catch (IOException e) {
-        // A warning is enough, because the daemon does not use this socket path.
+        // Failing to remove the stale socket is not fatal, because no group is configured for this
+        // role and the daemon does not use the path.
         log.warn("{}", e.getMessage());
       }
     }

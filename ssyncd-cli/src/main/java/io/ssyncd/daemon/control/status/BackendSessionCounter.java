@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * counting two million sessions takes much of a second. Thread-safe.
  */
 final class BackendSessionCounter {
-  /** The maximum number of rows returned. The backends with the most sessions are kept. */
+  /** The maximum number of backends reported. The backends with the most sessions are chosen. */
   static final int MAX_ROWS = 1_000;
 
   private static final Duration MIN_RECOUNT_INTERVAL = Duration.ofSeconds(1);
@@ -100,8 +100,8 @@ final class BackendSessionCounter {
   }
 
   /**
-   * Builds the rows, merging sessions that are stored under different identifiers of the same
-   * backend.
+   * Builds one JSON row per backend. Counts are merged if the replicated state refers to the same
+   * backend in several ways, such as by label and by position.
    */
   private Counts toDisplayRows(RecordJsonConverter as) {
     Map<Backend, Long> sessions = new HashMap<>();

@@ -37,7 +37,10 @@ import org.jspecify.annotations.Nullable;
  * details.
  */
 public final class StatusPageData {
-  /** The maximum number of farms, tables and maps listed. Those with the most records are kept. */
+  /**
+   * The maximum number of farms, tables and maps on the status page. Those with the most records
+   * are listed.
+   */
   static final int MAX_SCOPES = 200;
 
   /** The key of the chart metric that counts the records of all kinds. */
@@ -163,8 +166,9 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns a member's replication lag for the chart, or -1 if unknown. The measured lag stops
-   * growing after about 30 s, so an unreachable member's time since last contact is used if larger.
+   * Returns a member's replication lag in milliseconds, or -1 if unknown. The measured lag stops
+   * growing after about 30 s, so for an unreachable member the time since its last contact is used
+   * if that is larger.
    */
   static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
     Long lag = member.lagMs();

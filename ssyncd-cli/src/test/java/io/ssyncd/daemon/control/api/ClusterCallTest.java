@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Waiting for a change of leader. */
+/** Tests how a control request waits for a leadership transfer. */
 class ClusterCallTest {
   private final CompletableFuture<Void> transfer = new CompletableFuture<>();
 

@@ -39,8 +39,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Who may what at the control sockets: every verb, asked for by processes of other users and
- * groups, comes out as docs/guides/access.md has it.
+ * Sends every control command from processes of different Unix users and groups, and checks that
+ * the permissions match docs/guides/access.md.
  */
 @Timeout(120)
 class ControlClientCredentialsTest {
@@ -48,7 +48,10 @@ class ControlClientCredentialsTest {
   private static final String PASSWORD = "YWxpY2U6c2VjcmV0";
   private static final String OTHER_USER_ID = "54321";
 
-  /** Groups that no host has, by their numbers, and what names them. */
+  /**
+   * Maps each group setting in the control section to a numeric group ID that is not in use on the
+   * test host.
+   */
   private static final Map<String, String> GROUPS = new LinkedHashMap<>();
 
   static {
@@ -57,7 +60,7 @@ class ControlClientCredentialsTest {
     GROUPS.put("viewers", "54003");
   }
 
-  /** In the order of the columns. */
+  /** One client process per column of the permission table in the access guide, in column order. */
   private static final List<Process> CLIENT_PROCESSES = new ArrayList<>();
 
   @TempDir static Path dir;
@@ -72,7 +75,8 @@ class ControlClientCredentialsTest {
     assumeTrue(
         System.getProperty("user.name").equals("root"),
         "SKIPPED: only root can ask as other users who may what");
-    // JUnit makes it for its user alone.
+    // JUnit creates the temporary directory with owner-only access, but the clients run as other
+    // users.
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     socket = dir.resolve("run").resolve("s.sock");
     StringBuilder text = new StringBuilder("ssyncd { node = a, data-dir = \"" + dir + "\"\n");
@@ -91,7 +95,7 @@ class ControlClientCredentialsTest {
     verbs.register(new LegacyCompatibility(settings, node).handlersByName());
     verbs.register(NoFileSetsHandler.handlersByName());
     verbs.register(NoDatasetsHandler.handlersByName());
-    // The daemon's own, which has the configuration file.
+    // The real reload handler needs a configuration file, so this test registers a stub.
     verbs.register(Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
     sockets = new ControlSockets(settings.control(), verbs);
     sockets.start();
@@ -142,7 +146,7 @@ class ControlClientCredentialsTest {
     assertThat(Files.readString(PAGE)).contains(table).contains(table(requests));
   }
 
-  /** Who has a digest can try guesses against it. */
+  /** A viewer with the full state digest could use it to verify guesses of secret session keys. */
   @Test
   void digestIsMaskedForViewersWhenSessionKeysAreSecret() throws Exception {
     List<String> request = List.of("{\"verb\":\"status\"}");
@@ -155,7 +159,10 @@ class ControlClientCredentialsTest {
         .containsPattern("\"digest\":\"[0-9a-f]{16}\"");
   }
 
-  /** Rows of what each may do, as they stand on the page. */
+  /**
+   * Sends each request as every user and returns the permissions as Markdown table rows, formatted
+   * as in the access guide.
+   */
   private static String table(Map<String, String> requests) throws IOException {
     List<List<String>> columns = new ArrayList<>();
     for (Process asker : CLIENT_PROCESSES) {
@@ -187,7 +194,9 @@ class ControlClientCredentialsTest {
     return answers;
   }
 
-  /** Whatever else was wrong with a request: its verb was not refused to who asked. */
+  /**
+   * Returns whether the request passed the permission check, even if it failed for another reason.
+   */
   private static boolean wasPermitted(String answer) {
     assertThat(answer).matches("Permission denied|\\{\"(item|exit)\":.*");
     return answer.startsWith("{") && !answer.startsWith("{\"exit\":77,");
@@ -212,7 +221,10 @@ class ControlClientCredentialsTest {
         .start();
   }
 
-  /** Others cannot read those of this build. */
+  /**
+   * Copies the client classes to the temporary directory, because other users cannot read the build
+   * directory.
+   */
   private static void copyClasses() throws IOException {
     for (Class<?> type : List.of(ControlClientProcess.class, ControlAccessRole.class)) {
       String name = type.getName().replace('.', '/') + ".class";

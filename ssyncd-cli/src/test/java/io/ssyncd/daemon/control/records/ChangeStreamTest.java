@@ -48,7 +48,8 @@ public class ChangeStreamTest {
         Outcome.APPLIED);
     watch.restored(20);
 
-    // A name is salted anew by every process.
+    // The hashed key name has a different salt in each process, so it is masked before the
+    // comparison.
     assertThat(items(7, 7))
         .map(item -> item.replaceAll("(?<=\"name\":\")[0-9a-f]{8}", "........"))
         .containsExactly(
@@ -169,7 +170,7 @@ public class ChangeStreamTest {
     return new Entry.Batch("lb1", 1, 1, List.of(mutations));
   }
 
-  /** What a client that leaves after so many items has seen. */
+  /** Returns the items that a client receives if it disconnects after {@code count} items. */
   private List<String> items(long index, int count) {
     return items(watch, index, count);
   }

@@ -60,7 +60,10 @@ class RecordDisplayOrderTest {
                 + "\"serviceHere\":false,\"count\":1}");
   }
 
-  /** Who could place guesses among them would find a secret by halves. */
+  /**
+   * If secret keys were sorted by value, an attacker could insert sessions and find a secret key by
+   * binary search.
+   */
   @Test
   void sortsSecretKeysByHashedName() {
     SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
@@ -75,7 +78,10 @@ class RecordDisplayOrderTest {
         .isSorted();
   }
 
-  /** A farm has a million sessions, and few services. */
+  /**
+   * A farm can have a million sessions but few services, so sorting must not look up the service
+   * for each session.
+   */
   @Test
   void looksUpEachServiceOnlyOnce() {
     List<SessionRecord> all = new ArrayList<>();

@@ -62,7 +62,10 @@ class ControlSocketTest {
     }
   }
 
-  /** Who mistyped a group needs the socket to put that right. */
+  /**
+   * An operator who mistyped the group name still needs the control socket to reload the corrected
+   * configuration.
+   */
   @Test
   void unknownGroupLeavesSocketPermissionsUnchanged() throws Exception {
     Path path = dir.resolve("s.sock");
@@ -108,7 +111,10 @@ class ControlSocketTest {
     }
   }
 
-  /** Nobody closes a terminal with a watch in it before the next one is opened. */
+  /**
+   * Forgotten {@code ssyncdctl watch} clients must not use up all connections and lock out new
+   * clients.
+   */
   @Test
   void evictsOldestStreamingClientAtConnectionLimit() throws Exception {
     Path path = dir.resolve("s.sock");
@@ -207,7 +213,7 @@ class ControlSocketTest {
     assertThat(path).doesNotExist();
   }
 
-  /** The start waited for it without an end. */
+  /** Regression test: startup blocked forever while probing the socket of a hung daemon. */
   @Test
   @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void startFailsPromptlyWhenHungDaemonOwnsTheSocket() throws Exception {
@@ -277,7 +283,7 @@ class ControlSocketTest {
     }
   }
 
-  /** A socket whose every answer is the request. */
+  /** Starts a control socket that echoes each request as its result. */
   private static ControlSocket socket(Path path, Duration timeout) throws IOException {
     return socket(path, timeout, timeout);
   }

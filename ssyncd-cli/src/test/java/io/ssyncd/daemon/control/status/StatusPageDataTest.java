@@ -29,11 +29,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** What the status page tells everybody who reaches it. */
+/** Tests the data of the status page, which is served without authentication. */
 class StatusPageDataTest {
   private static final Instant AT = Instant.ofEpochSecond(1_795_230_000);
 
-  /** A client, as examples of records have it, and what programs and the kernel say. */
+  /**
+   * A client IP address that the tests put into example records and error messages. The status page
+   * must never show it.
+   */
   private static final String CLIENT = "198.51.100.7";
 
   private static NodeStatus status(SortedMap<Scope, Integer> sessions, Warning... warnings) {

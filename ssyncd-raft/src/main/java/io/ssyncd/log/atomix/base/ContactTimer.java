@@ -3,9 +3,9 @@ package io.ssyncd.log.atomix.base;
 import java.time.Duration;
 
 /**
- * Measures the time without contact, and restarts when the checking thread itself was stalled.
- * After a stall, such as while the log is replayed at startup, messages may be waiting in the
- * thread's queue. The stall is therefore no evidence of lost contact.
+ * Detects that a peer has been out of contact for longer than a timeout. The timer restarts if the
+ * thread that checks it was itself stalled, such as while the log is replayed at startup. Messages
+ * may then be waiting in that thread's queue, so a stall is no evidence of lost contact.
  *
  * <p>Not thread-safe.
  */

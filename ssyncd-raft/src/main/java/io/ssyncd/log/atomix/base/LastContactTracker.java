@@ -67,8 +67,9 @@ public final class LastContactTracker {
   }
 
   /**
-   * Records this leader's own commit index. The first index of a term may stem from an earlier
-   * term, so it does not count as a commit in this one.
+   * Records the commit index of this member while it is the leader. The first commit index recorded
+   * in a term may stem from an earlier term, so only a later increase counts as a commit in this
+   * term.
    */
   public void leaderCommitted(long leaderTerm, long index) {
     recordCommit(leaderTerm, index, /* committedInTerm= */ false);

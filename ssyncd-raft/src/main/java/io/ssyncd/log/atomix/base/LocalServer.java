@@ -18,9 +18,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Holds the local Raft server's request handlers, so that this member can call them without the
- * network. The server forwards requests to the leader where necessary. A network client would need
- * timeouts of several seconds to detect that its server hangs.
+ * Holds the local Raft server's request handlers, so that this member can call them directly. The
+ * server forwards requests to the leader where necessary. Atomix's network client is not used,
+ * because it would need timeouts of several seconds to detect a hung server.
  */
 public final class LocalServer {
   public volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open =

@@ -46,7 +46,8 @@ public final class PeriodicRaftTasks {
       } catch (FatalErrorHandler.HaltedError e) {
         throw e;
       } catch (RuntimeException | Error e) {
-        // An uncaught exception would cancel the periodic tick permanently.
+        // Catch every failure, because an uncaught exception would cancel all future runs of the
+        // periodic tasks.
         failureCounter.increment();
         long failureCount = namedTask.failures().toSay(System.nanoTime());
         if (failureCount > 0) {

@@ -12,8 +12,9 @@ public final class ProbeHistory {
   private static final long RECENT_NANOS = Duration.ofMillis(1500).toNanos();
 
   /**
-   * How long only one direction must work before the link is reported as one-way. After a partition
-   * heals, a direction can need two connection attempts of a second each.
+   * How long probes must succeed in only one direction before the link is reported as one-way. The
+   * delay avoids false reports after a partition heals, when reconnecting can take two attempts of
+   * one second each.
    */
   private static final long ONE_WAY_NANOS = Duration.ofMillis(2500).toNanos();
 

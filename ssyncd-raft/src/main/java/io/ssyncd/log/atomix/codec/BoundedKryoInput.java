@@ -17,7 +17,8 @@ import java.util.Set;
 /**
  * A Kryo input that protects against forged lengths in a Raft message. Kryo allocates memory for a
  * declared length before it reads the elements. Each element needs at least one byte, so this class
- * requires each length to fit into the remaining bytes, and their sum into the message size.
+ * rejects a length that exceeds the remaining bytes. It also rejects a message whose declared
+ * lengths add up to more than its size.
  */
 final class BoundedKryoInput extends Input {
   /** The maximum object nesting depth in a message. Valid Raft messages reach a depth of 8. */
@@ -110,9 +111,8 @@ final class BoundedKryoInput extends Input {
     // that needs more than the remaining six bits.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      reserveElements(
-          ((long) readVarInt(true) << 6)
-              - 1); // The encoded length is the character count plus one.
+      // Kryo encodes a string's length as the character count plus one, hence the subtraction.
+      reserveElements(((long) readVarInt(true) << 6) - 1);
       position = start;
     }
     return super.readString();

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes Raft messages and ssyncd's own requests between members. Released members
- * read these bytes, so the formats must not change. Start with {@link WireFormat}.
+ * Encodes and decodes Raft messages and ssyncd's own requests between members. The formats must not
+ * change, because members that run older releases must still be able to read them. Start with
+ * {@link WireFormat}.
  */
 @NullMarked
 package io.ssyncd.log.atomix.codec;

@@ -48,8 +48,8 @@ public final class AckLedger implements AutoCloseable {
   }
 
   /**
-   * Returns the term of the entry at {@link #index} or a later term, or 0 if no entry was
-   * acknowledged.
+   * Returns the term stored with the acknowledged index, or 0 if no entry was acknowledged. After a
+   * log truncation, this term may be higher than the term of the entry at {@link #index}.
    */
   public synchronized long term() {
     return term;

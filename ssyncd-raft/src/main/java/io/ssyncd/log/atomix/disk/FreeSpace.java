@@ -33,8 +33,8 @@ public record FreeSpace(Path directory, long minFreeBytes) {
 
   /** Queries the free space. The call may be slow on a network file system. */
   public Measurement measure() throws IOException {
-    // Avoid FileStore, which needs the mount point in /proc/mounts and therefore fails in a chroot.
-    // This method returns 0 on errors.
+    // File.getUsableSpace returns 0 on errors. It is used instead of FileStore, which needs the
+    // mount point in /proc/mounts and therefore fails in a chroot.
     long bytes = directory.toFile().getUsableSpace();
     if (bytes == 0 && !Files.isDirectory(directory)) {
       throw new NotDirectoryException(directory.toString());

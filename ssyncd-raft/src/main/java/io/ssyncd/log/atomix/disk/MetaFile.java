@@ -11,8 +11,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Validates the file in which Atomix 3.1.12 stores the term and vote (MetaStore), before Atomix
- * reads it. The file has no checksum. {@link Ledgers} supplies the lowest valid term, and can
- * replace the file's content if it is missing.
+ * reads it. The file has no checksum, so its term is checked against ssyncd's own copy in {@link
+ * Ledgers}. If the file is missing, the term and vote are recovered from that copy.
  *
  * <p>With sizes in bytes, the format is {@code term (8), has vote (1), name length (2), name}.
  */

@@ -101,7 +101,7 @@ public final class SegmentPreallocator implements AutoCloseable {
   private void openSegment(long newSegmentNumber, Path file, long endsAt) throws IOException {
     close();
     OwnFiles.closeOne(
-        file); // Atomix creates the segment with permissions that let other users read it.
+        file); // Restrict the segment file to its owner, because Atomix creates it world-readable.
     segmentNumber = newSegmentNumber;
     FileChannel opened = FileChannel.open(file, StandardOpenOption.WRITE);
     channel = opened;

@@ -97,8 +97,8 @@ public final class SlotFile implements AutoCloseable {
     Slot second = readSlot(channel, SLOT_BYTES);
     if (first == null || second == null) {
       Slot validSlot = first == null ? second : first;
-      // One invalid slot is normal at sequence 1, because the second slot is empty until the second
-      // write.
+      // Warn about the invalid slot unless the file is new. In a new file (sequence number 1), the
+      // second slot has never been written.
       if (validSlot != null && validSlot.sequence != 1) {
         log.warn(
             "The file {} holds two copies of this member's Raft vote or last acknowledged log"
@@ -166,9 +166,10 @@ public final class SlotFile implements AutoCloseable {
   }
 
   /**
-   * Replaces the record.
+   * Replaces the stored value by writing to the slot that does not hold the current value.
    *
-   * @throws IOException if that did not succeed: what it holds then is not known
+   * @throws IOException if the write fails, in which case the file may hold either the old or the
+   *     new value
    */
   void write(byte[] next, Durability durability) throws IOException {
     long number = sequence + 1;
@@ -185,11 +186,15 @@ public final class SlotFile implements AutoCloseable {
     channel.close();
   }
 
-  /** When {@link #write} returns. */
+  /** Specifies whether {@link #write} syncs the value to disk before it returns. */
   enum Durability {
-    /** It returns once the record would survive a power loss. */
+    /**
+     * The write returns after the value is synced to disk, so the value survives a power failure.
+     */
     SYNCED,
-    /** It returns once the operating system has the record. */
+    /**
+     * The write returns once the value is in the page cache, so a power failure can lose the value.
+     */
     BUFFERED
   }
 }

@@ -8,9 +8,10 @@
  * synced before the log is truncated. Atomix's {@code ssyncd.conf} has no checksum, so the file
  * {@code configuration} takes precedence at startup.
  *
- * <p>Log segments are zeroed ahead in 4 KiB writes, because the kernel writes back everything that
- * one write brought into the page cache. A later sync takes 0.14 ms after 4 KiB writes and 3 ms
- * after 8 MiB writes. Read-ahead has the same effect, so a segment is scanned backwards at startup.
+ * <p>The space after the end of the log is zeroed in 4 KiB writes. The kernel caches a larger write
+ * as one unit, and flushes the entire unit when any part of it changes. A later sync takes 0.14 ms
+ * after 4 KiB writes and 3 ms after 8 MiB writes. Read-ahead also creates large cache units, so a
+ * segment is scanned backwards at startup.
  *
  * <p>Syncing the {@code acknowledged} file after the log raises the median commit time from 0.79 ms
  * to 0.94 ms (300-byte entries, three members on one disk). The two syncs must not run in parallel:

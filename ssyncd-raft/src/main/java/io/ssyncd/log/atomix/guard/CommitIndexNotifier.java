@@ -98,7 +98,8 @@ public final class CommitIndexNotifier {
         .withPrevLogIndex(index)
         .withPrevLogTerm(context.getTerm())
         .withEntries(
-            // This list class is registered with Kryo, unlike the one that List.of() returns.
+            // Collections.emptyList() is used because its class is registered with Kryo, unlike the
+            // class of List.of().
             Collections.emptyList())
         .withCommitIndex(index)
         .build();

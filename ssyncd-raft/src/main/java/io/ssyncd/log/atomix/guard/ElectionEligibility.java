@@ -104,8 +104,9 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Returns whether this member is in the member list, and its log reaches both its snapshot and
-   * any catch-up target. Must be called on the Raft thread.
+   * Returns whether this member may become a candidate. It must be in the member list, and its log
+   * must reach the index of its snapshot. If it lost its data directory, it must also have caught
+   * up again. Must be called on the Raft thread.
    */
   public boolean mayStandForElection() {
     LastEntry ownLastEntry = lastLogEntry();
@@ -157,9 +158,10 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Returns false for a leader with an outdated term. Otherwise a local leader or candidate steps
-   * down (Raft paper, section 5.1). Without this, an Atomix leader that receives a configure or
-   * snapshot request adopts the newer term but remains a second leader.
+   * Checks the term of a request from a leader, and completes with false if the term is outdated.
+   * Otherwise this member steps down if it is a leader or candidate (Raft paper, section 5.1).
+   * Without this, an Atomix leader that receives a configure or snapshot request adopts the newer
+   * term but remains a second leader.
    */
   CompletableFuture<Boolean> acceptLeaderTerm(long term) {
     return callOnRaftThread(

@@ -80,8 +80,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   }
 
   /**
-   * Supplies the object that decides which Raft messages are allowed. Guarded requests fail until
-   * this is called.
+   * Sets the object that decides whether this member may vote or stand for election. Raft requests
+   * that need such a check fail until this method is called.
    */
   public void attach(ElectionEligibility serverEligibility) {
     eligibility = serverEligibility;
@@ -204,7 +204,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   private <Q, A> Function<Q, CompletableFuture<A>> rejectUntilJoined(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {
-      // The field can still be null, because the port accepts requests before the Raft log is open.
+      // The eligibility is null during startup, because the port accepts requests before the Raft
+      // log is open.
       ElectionEligibility now = eligibility;
       return now != null && now.hasJoined()
           ? handler.apply(request)

@@ -36,7 +36,8 @@ final class LeaderAppenderAccess {
       commitMethod.invoke(appenderField.get(roleField.get(context)));
     } catch (InvocationTargetException e) {
       if (e.getCause() instanceof Error error) {
-        // Propagate errors unchanged, because a halted member signals the halt with an Error.
+        // An Error is rethrown unwrapped, because it signals that this member has halted after a
+        // fatal failure.
         throw error;
       }
       throw new IllegalStateException(e.getCause());

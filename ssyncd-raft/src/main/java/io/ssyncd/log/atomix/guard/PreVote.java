@@ -48,7 +48,7 @@ final class PreVote {
               .poll(voter.getMember().memberId(), request)
               .whenCompleteAsync(this::onResponse, context.getThreadContext());
     }
-    countGrantedVote(); // The call above counts this member's own pre-vote.
+    countGrantedVote(); // This member grants its own pre-vote, which counts towards the majority.
   }
 
   private void onResponse(@Nullable PollResponse response, @Nullable Throwable error) {

@@ -25,8 +25,8 @@ final class TransferCatchUp {
 
   /**
    * Returns how long the leader waits for its successor to catch up. This is shorter than the
-   * successor's {@link Embedding#requestTimeout}, so that the leader never steps down for a
-   * successor that has given up.
+   * timeout of the successor's transfer request ({@link RequestTimeout}), so that the leader never
+   * steps down for a successor that has stopped waiting.
    */
   static Duration catchUpTimeout(Duration electionTimeout) {
     return RequestTimeout.forElectionTimeout(electionTimeout).multipliedBy(3).dividedBy(4);

@@ -26,8 +26,8 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private static final long TLS_TIMEOUT_MILLIS = 3000;
 
   /**
-   * The locally generated rejection for an address that the peer does not allow. The peer is not
-   * authenticated at that point, so its own text is not trusted.
+   * The rejection to report when the peer does not allow this host's address. It replaces the
+   * peer's own text, which cannot be trusted because the peer is not authenticated at that point.
    */
   private static final HandshakeResponse ADDRESS_NOT_ALLOWED =
       HandshakeResponse.notAMember(
@@ -188,9 +188,10 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!welcome.isAccepted()) {
-      // Only an authenticated peer may report that this cluster no longer exists, because operators
-      // are then told to empty the data directory. A real member authenticates before it rejects,
-      // unless the keys differ or the address is not allowed.
+      // Trust the reason for a rejection only if the peer is authenticated. A forged claim that
+      // this cluster no longer exists would make ssyncd advise the operator to empty the data
+      // directory. A real member authenticates before it rejects, unless the keys differ or the
+      // address is not allowed.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           welcome.isNotAMember() ? ADDRESS_NOT_ALLOWED : HandshakeResponse.refused(welcome.text());

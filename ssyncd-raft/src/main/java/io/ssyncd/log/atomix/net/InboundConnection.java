@@ -320,7 +320,10 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                         : TransportFrame.failed(frame.id(), describe(error))));
   }
 
-  /** Operators of the requesting member read this text, so it omits exception class names. */
+  /**
+   * Returns the error text to send to the requesting member. Exception class names are omitted
+   * where possible, because operators read the text.
+   */
   private static String describe(Throwable error) {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;

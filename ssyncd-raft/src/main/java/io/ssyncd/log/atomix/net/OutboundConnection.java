@@ -168,7 +168,10 @@ final class OutboundConnection {
     }
   }
 
-  /** Runs on the resolver thread, because a DNS lookup may block for seconds. */
+  /**
+   * Resolves the peer's host name and starts to connect. Runs on the resolver thread, because a DNS
+   * lookup may block for seconds.
+   */
   private void resolveAndConnect() {
     TransportIdentity.Endpoint endpoint = directory.addressOf(peerName);
     if (endpoint == null) {
@@ -191,7 +194,8 @@ final class OutboundConnection {
                   done -> {
                     blockedByLoopback = loopbackToRemote && !done.isSuccess();
                     if (!done.isSuccess()) {
-                      // The peer is unreachable, so its last rejection may be out of date.
+                      // Forget any earlier handshake rejection from this peer. The peer is now
+                      // unreachable, so the rejection may be out of date.
                       refusals.clearRejection(peerName);
                       failPendingRequests(
                           loopbackToRemote

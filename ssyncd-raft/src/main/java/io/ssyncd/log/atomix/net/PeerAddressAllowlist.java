@@ -110,11 +110,16 @@ final class PeerAddressAllowlist {
     }
   }
 
-  /** Which hosts to resolve. The others keep their last known addresses. */
+  /**
+   * Selects which member hosts a lookup resolves. The other hosts keep their last known IP
+   * addresses.
+   */
   private enum Resolve {
-    /** Needs no DNS lookup and never blocks. */
+    /** Resolves only IP address literals, which needs no DNS lookup and never blocks. */
     NUMERIC_ONLY,
-    /** May block on DNS, so only the resolver thread uses it. */
+    /**
+     * Resolves host names too. This may block on DNS, so only the resolver thread uses this mode.
+     */
     ALL
   }
 }

@@ -109,8 +109,8 @@ public final class Tls {
   }
 
   /**
-   * Returns the JDK's default cipher suites with ChaCha20 first. The daemon runs without the C2
-   * compiler, where AES takes five times as long.
+   * Returns the JDK's default cipher suites with ChaCha20 first. The daemon runs without the JVM's
+   * C2 compiler, and AES then takes five times as long as ChaCha20.
    */
   private static List<String> preferredCipherSuites() throws SSLException {
     try {

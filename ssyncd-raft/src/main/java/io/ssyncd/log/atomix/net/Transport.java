@@ -280,8 +280,8 @@ public final class Transport {
   }
 
   private void accept(Channel channel) {
-    // In pair mode any host may send a join request, so the address check is deferred until the
-    // handshake.
+    // While join requests are enabled, any host may connect, so the address check is deferred until
+    // the handshake.
     HandshakeResponse addressRejection =
         joinService == null ? allowlist.rejectionFor(channel) : null;
     if (addressRejection != null) {

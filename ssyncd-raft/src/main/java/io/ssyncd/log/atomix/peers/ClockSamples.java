@@ -7,14 +7,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Estimates another member's clock offset from request and response timestamps, as NTP does. The
  * recent sample with the shortest round trip is used, and the error is at most half that round
- * trip. Local timestamps are monotonic, so a step of the local clock does no harm. A step of the
- * remote clock makes the samples disagree, and the older ones are then discarded. Not thread-safe.
+ * trip. Local timestamps are monotonic, so a step of the local clock does not affect the samples. A
+ * step of the remote clock makes the samples disagree, and the older samples are then discarded.
+ * Not thread-safe.
  */
 final class ClockSamples {
   /** The number of recent clock samples that are kept. */
   static final int WINDOW = 16;
 
-  /** The maximum drift in microseconds that NTP slewing can explain within the sample window. */
+  /**
+   * The largest change of the clock offset, in microseconds, that is attributed to gradual NTP
+   * adjustment rather than to a clock step.
+   */
   private static final long SLEW_TOLERANCE_MICROS = 5_000;
 
   private final long[] offsets = new long[WINDOW];
@@ -35,7 +39,7 @@ final class ClockSamples {
       // A negative round-trip time means that the remote clock was stepped during the exchange.
       return;
     }
-    // This equals NTP's mean of two differences, but avoids their sum, which could overflow.
+    // This is NTP's clock offset formula, rearranged so that no intermediate sum can overflow.
     long offset = received - sent - delay / 2;
     if (count > 0) {
       int best = indexOfShortestDelay();

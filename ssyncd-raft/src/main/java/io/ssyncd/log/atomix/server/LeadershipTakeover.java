@@ -19,10 +19,11 @@ import org.jspecify.annotations.Nullable;
  * The successor's side of a leadership transfer (Ongaro's dissertation, section 3.10). The
  * successor asks the leader to step down, and then immediately stands for election.
  *
- * <p>Atomix's {@code anoint} skips the request if it knows of no leader. It can then depose a
- * leader that was just elected, yet lose the election because it lacks that leader's first entry.
- * With a slow witness that always transfers leadership, this repeated forever. This class therefore
- * waits for a leader first, and does not mistake the outgoing leader for the election's result.
+ * <p>Atomix's own takeover method, {@code anoint}, starts an election without asking if the member
+ * knows of no leader. That election can depose a leader that was just elected, and still fail
+ * because the candidate lacks that leader's first entry. With a slow witness, which transfers
+ * leadership whenever it is elected, this cycle can repeat forever. This class therefore waits for
+ * a leader first, and does not mistake the outgoing leader for the election's winner.
  *
  * <p>A late entry, a lost connection or another member's election timer can make an attempt fail,
  * so attempts are retried until the timeout. Retries stop if a third member is elected after the

@@ -72,8 +72,8 @@ public final class RaftStateReader {
         snapshot == null
             || applied > snapshot.index()
             || snapshot.index() <= ownSnapshotIndex.getAsLong();
-    // Keep the maximum, so that the reported index does not decrease while a received snapshot is
-    // waiting to be loaded.
+    // Keep the highest applied index seen so far, so that the reported index does not decrease
+    // while a received snapshot is waiting to be loaded.
     highestAppliedIndex.accumulate(
         complete ? Math.max(applied, stateMachineIndex) : stateMachineIndex);
     return highestAppliedIndex.get();

@@ -32,12 +32,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs on the leader and reconciles the Raft configuration with the desired {@link MemberList}, one
- * member at a time (Ongaro's dissertation, section 4.1). Both are in the log, so a new leader
- * continues where its predecessor stopped. A new member votes only after it has nearly caught up,
- * so that it cannot cost the cluster its quorum (section 4.2.1).
+ * member at a time (Ongaro's dissertation, section 4.1). The configuration and the list are both in
+ * the Raft log, so a new leader continues where its predecessor stopped. A new member votes only
+ * after it has nearly caught up, so that adding it cannot stall commits (section 4.2.1).
  *
- * <p>A member is removed with a leave request. Atomix's own removal would keep it in the
- * configuration as inactive, and it could never be added again.
+ * <p>A member is removed with a leave request. Atomix's own removal would keep the member in the
+ * configuration as inactive, and the member could never be added again.
  *
  * <p>Runs on the Raft thread.
  */

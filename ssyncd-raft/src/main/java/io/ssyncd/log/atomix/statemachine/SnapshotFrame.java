@@ -20,8 +20,8 @@ public final class SnapshotFrame {
   static final int CHUNK_BYTES = 64 * 1024;
 
   /**
-   * The snapshot is synced after each this many bytes, because one large sync would delay Raft log
-   * syncs on the same disk.
+   * The number of bytes written to a snapshot between two fsync calls. One large fsync at the end
+   * would delay the Raft log's fsyncs on the same disk.
    */
   private static final int SYNC_BYTES = 16 * CHUNK_BYTES;
 

@@ -74,7 +74,10 @@ public final class StateMachineAdapter {
     }
   }
 
-  /** Returns the encoded last applied index, for which a read barrier must wait. */
+  /**
+   * Returns the encoded index of the last entry applied to the state machine. The member that
+   * requested a read barrier waits until it has applied that index (Raft paper, section 8).
+   */
   byte[] lastIndex() {
     halt.throwIfHalted();
     return ByteBuffer.allocate(Long.BYTES).putLong(applied.get()).array();

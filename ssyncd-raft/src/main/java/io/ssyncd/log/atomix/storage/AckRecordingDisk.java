@@ -32,7 +32,10 @@ public final class AckRecordingDisk implements LogSyncer.Disk {
     acks.raiseIndex(position.term(), position.index(), disk != null);
   }
 
-  /** Records the end of the log if fsync is disabled. The recorded index is then only advisory. */
+  /**
+   * If fsync is disabled, stores the log's last index as the acknowledged index. That index is only
+   * advisory, because the entries may not be on disk.
+   */
   public void recordIfSyncDisabled() throws IOException {
     if (disk == null) {
       sync();

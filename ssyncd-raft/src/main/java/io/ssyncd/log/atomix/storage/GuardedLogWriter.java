@@ -132,8 +132,9 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Lower the acknowledged index to 0, because Atomix deletes the segments and the disk's content
-    // is unknown until the next sync. Meanwhile, the snapshot's index guards votes and candidacy.
+    // Lower the stored acknowledged index to 0, because Atomix deletes the log segments and the
+    // disk's content is unknown until the next sync. Meanwhile, the election restriction (Raft
+    // paper, section 5.4.1) uses the snapshot's index.
     prepareTruncation(0);
     delegate.reset(index);
     reader.reset(index);

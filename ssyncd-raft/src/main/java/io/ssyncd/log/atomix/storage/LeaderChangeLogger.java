@@ -24,8 +24,8 @@ public final class LeaderChangeLogger {
   private long term;
 
   /**
-   * @param inContact tests whether the named leader was recently in contact; for the local member,
-   *     tests whether a majority was
+   * @param inContact tests whether this member recently had contact with the named leader; given
+   *     this member's own name, it tests for recent contact with a quorum
    */
   public LeaderChangeLogger(String self, Predicate<String> inContact) {
     this.self = self;

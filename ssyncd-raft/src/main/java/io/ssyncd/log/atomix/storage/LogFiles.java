@@ -135,8 +135,9 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // With these settings and the constant high load that ServerContext reports, Atomix takes
-        // its own snapshots only when the disk is almost full.
+        // Atomix skips its own snapshots under high load, which ServerContext always reports. With
+        // the following settings, Atomix therefore takes a snapshot only when the disk is almost
+        // full.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

@@ -47,8 +47,8 @@ public final class LogSyncer {
     this.thread = thread;
     this.halt = halt;
     this.counters = counters;
-    // Start dirty, because the writes of a previous process that was killed may not have reached
-    // the disk.
+    // Assume unsynced writes at startup, because the log writes of a previous process that was
+    // killed may not have reached the disk.
     this.dirty = disk != null;
   }
 
@@ -82,8 +82,8 @@ public final class LogSyncer {
     @Nullable Throwable error = sync();
     synchronized (this) {
       running = null;
-      // Stay dirty after a failure, so that a request that arrives before the member halts is not
-      // acknowledged as synced.
+      // After a failed fsync, keep the log marked as unsynced, so that no entry is acknowledged
+      // before the member halts.
       dirty |= error != null;
     }
     if (batch == null) {

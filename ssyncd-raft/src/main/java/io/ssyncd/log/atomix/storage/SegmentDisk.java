@@ -60,8 +60,8 @@ public final class SegmentDisk implements LogSyncer.Disk {
   }
 
   /**
-   * Returns whether the segment with this number exists. Segments are numbered consecutively, and
-   * two such checks are ten times faster than a directory listing.
+   * Returns whether the log segment with this number exists. Segments are numbered consecutively,
+   * so two calls can identify the newest segment, ten times faster than a directory listing.
    */
   private boolean segmentExists(long number) {
     return Files.exists(SegmentFiles.file(directory, prefix, number));

@@ -114,10 +114,10 @@ final class SnapshotCheck {
   }
 
   /**
-   * Called when the log cannot be used without an unreadable snapshot.
+   * Throws if a disk error prevented a snapshot from being read. Such a snapshot may be intact, so
+   * it must not be reported as corrupt.
    *
-   * @throws LogRefusedException if a disk error caused the read failure, because the snapshot may
-   *     then still be intact
+   * @throws LogRefusedException with the disk error as its cause
    */
   void requireNoDiskError() throws LogRefusedException {
     if (diskError != null) {

@@ -26,8 +26,8 @@ public final class SyncedSnapshotStore extends SnapshotStore {
   private final AtomicLong tempFileCounter = new AtomicLong();
 
   /**
-   * This field must have no initialiser, because Atomix's superclass constructor has already set
-   * it.
+   * The newest complete snapshot, or null. This field must have no initialiser, because that would
+   * overwrite the value set during Atomix's superclass constructor.
    */
   private volatile @Nullable Snapshot current;
 

@@ -33,8 +33,8 @@ class ContactTimerTest {
   }
 
   /**
-   * A member that was restarted under traffic applied its log for five seconds, and deposed the
-   * healthy leader whose appends waited in its queue.
+   * Regression test: a restarted member spent five seconds applying its log, and then deposed a
+   * healthy leader whose append requests were still queued.
    */
   @Test
   void localThreadPauseDoesNotCountAsLostContact() {

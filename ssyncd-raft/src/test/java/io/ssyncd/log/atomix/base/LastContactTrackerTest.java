@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** How long a leader thinks that it has a majority, by a clock that only the test moves. */
+/** Tests with a manual clock how long a leader considers itself in contact with a quorum. */
 class LastContactTrackerTest {
   private static final Duration WINDOW = Duration.ofMillis(1000);
 
@@ -63,7 +63,10 @@ class LastContactTrackerTest {
     assertThat(heard.hasCommittedWithin(8, WINDOW)).isFalse();
   }
 
-  /** A member that was away is told so by the first message that it gets. */
+  /**
+   * A reconnecting member learns from its first message that an entry of the current term is
+   * committed.
+   */
   @Test
   void committedEntryOfCurrentTermCountsOnceAsRecentCommit() {
     heard.recordCommit(7, 40, true);

@@ -12,7 +12,7 @@ class PeriodicRaftTasksTest {
   private final List<String> ran = new ArrayList<>();
   private final LongAdder failed = new LongAdder();
 
-  /** The snapshots were not looked after as long as a part before them failed. */
+  /** Regression test: the snapshot task did not run while an earlier periodic task kept failing. */
   @Test
   void failingTaskDoesNotPreventOtherTasks() {
     PeriodicRaftTasks parts =

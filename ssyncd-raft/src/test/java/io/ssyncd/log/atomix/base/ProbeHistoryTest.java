@@ -12,7 +12,10 @@ class ProbeHistoryTest {
   private final ProbeHistory in = new ProbeHistory();
   private long now = -10 * PROBE_INTERVAL;
 
-  /** Lets some probe intervals pass; returns whether a one-way fault was reported in any. */
+  /**
+   * Advances time by the given number of probe intervals, and returns whether a one-way network
+   * fault was reported.
+   */
   private boolean pass(int intervals, ProbeHistory... working) {
     boolean reported = false;
     for (int i = 0; i < intervals; i++) {

@@ -36,7 +36,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The line against a server of the test's: what is sent, when, and what becomes of doubt. */
+/**
+ * Tests the proposal pipeline against a stub server: the order of requests, retries, and commands
+ * whose outcome is unknown.
+ */
 class ProposalPipelineTest {
   private static final Duration LONG = Duration.ofSeconds(10);
 

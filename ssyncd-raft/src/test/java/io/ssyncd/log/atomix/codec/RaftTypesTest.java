@@ -19,7 +19,10 @@ class RaftTypesTest {
   private static final String NEVER_SENT =
       " by io.ssyncd.log.atomix.codec.RaftTypes$RejectingSerializer";
 
-  /** Atomix' own lists can be loaded where these packages are open, so in a JVM of their own. */
+  /**
+   * Lists Atomix's own Kryo registrations in a separate JVM, because loading them requires {@code
+   * --add-opens}.
+   */
   @Test
   void kryoRegistrationIdsMatchAtomix() throws Exception {
     Process atomix =
@@ -58,7 +61,7 @@ class RaftTypesTest {
         .forEach(System.out::println);
   }
 
-  /** Number, type, and what writes it. */
+  /** Returns one line per Kryo registration, with its ID, class and serializer. */
   private static List<String> types(Namespace... namespaces) {
     List<String> types = new ArrayList<>();
     for (Namespace namespace : namespaces) {

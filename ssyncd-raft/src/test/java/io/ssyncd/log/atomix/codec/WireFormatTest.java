@@ -45,18 +45,27 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class WireFormatTest {
-  /** More than a hundred million, in each way that a length is written. */
+  /**
+   * A length above one hundred million, encoded as a variable-length integer and as a fixed-length
+   * integer.
+   */
   private static final List<byte[]> HUGE =
       List.of(
           new byte[] {(byte) 0xc0, (byte) 0x80, (byte) 0x80, (byte) 0x80, 1},
           new byte[] {8, 0, 0, 0});
 
-  /** A hundredth of what a message takes that believes them. */
+  /**
+   * About one hundredth of the memory that a decoder would allocate if it trusted a corrupt length
+   * field.
+   */
   private static final long MAX_ALLOCATED_BYTES = 4 << 20;
 
   private final Serializer serializer = WireFormat.serializer();
 
-  /** Classes are loaded by the first that reads, and by the first that is refused. */
+  /**
+   * Decodes one valid and one invalid message, so that class loading does not count toward the
+   * measured allocations.
+   */
   @BeforeEach
   void warmUpSerializer() {
     long unused =
@@ -91,7 +100,10 @@ class WireFormatTest {
         .build();
   }
 
-  /** What a session names beside that is read by Atomix, when it is applied. */
+  /**
+   * Atomix decodes the service name and configuration only when it applies the entry, so they must
+   * be validated beforehand.
+   */
   @Test
   void acceptsClientSessionsOnlyForKnownServiceAndConfig() {
     assertThat(
@@ -150,7 +162,7 @@ class WireFormatTest {
     }
   }
 
-  /** Each list claims to have as many elements as there are bytes behind it. */
+  /** Each nested list claims to have as many elements as there are bytes left in the message. */
   @Test
   void nestedListsShareOneAllocationLimit() {
     byte[] empty = serializer.encode(new ArrayList<>());
@@ -168,7 +180,10 @@ class WireFormatTest {
     assertThat(bytesAllocatedByDecode(nested.array())).isLessThan(MAX_ALLOCATED_BYTES);
   }
 
-  /** What reading this takes, be it refused or understood as something else. */
+  /**
+   * Returns the number of bytes allocated while decoding the message, whether or not decoding
+   * succeeds.
+   */
   private long bytesAllocatedByDecode(byte[] message) {
     long before = ThreadAllocations.bytes();
     Throwable refusal = catchThrowable(() -> serializer.decode(message));
@@ -177,7 +192,10 @@ class WireFormatTest {
     return after - before;
   }
 
-  /** Each kind of field that messages have, and each type that has a length. */
+  /**
+   * Returns sample messages that cover every field type and every type that is encoded with a
+   * length.
+   */
   private static List<Object> messages() {
     return List.of(
         AppendRequest.builder()

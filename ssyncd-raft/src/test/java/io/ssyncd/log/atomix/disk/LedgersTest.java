@@ -14,7 +14,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What is noted is there again; what is damaged is found. */
+/** Tests that the ledger files keep their records across reopening and detect corruption. */
 class LedgersTest {
   @TempDir Path directory;
 
@@ -40,7 +40,7 @@ class LedgersTest {
     }
   }
 
-  /** Each vote is in both slots: whatever becomes of one, no vote is forgotten. */
+  /** Each vote is written to both slots of the file, so one intact slot is enough. */
   @Test
   void damageToOneSlotForgetsNoVote() throws Exception {
     long seed = new Random().nextLong();
@@ -127,7 +127,7 @@ class LedgersTest {
     }
   }
 
-  /** Flips a bit within the record. */
+  /** Flips a random bit of the record in the given slot of the vote file. */
   private void damage(int slot, Random random) throws Exception {
     try (FileChannel channel =
         FileChannel.open(votes(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {

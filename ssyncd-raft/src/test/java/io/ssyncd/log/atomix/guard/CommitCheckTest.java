@@ -18,7 +18,10 @@ import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Trap 15: what followers hold is not committed if they said so late. */
+/**
+ * Tests the workaround for an Atomix defect: replicated entries stay uncommitted if the followers'
+ * first responses time out.
+ */
 class CommitCheckTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
   private static final Duration SOON = Duration.ofSeconds(10);
@@ -34,13 +37,16 @@ class CommitCheckTest {
         .build();
   }
 
-  /** So many appends more were sent: each one after the answer to the one before. */
+  /**
+   * Waits until the server has sent the given number of additional append requests. Each request
+   * follows the response to the previous one.
+   */
   private static void awaitAppends(StandaloneRaftServer server, int more) {
     int before = server.sentCount("append");
     await().atMost(LogCluster.TIMEOUT).until(() -> server.sentCount("append") >= before + more);
   }
 
-  /** It is elected, and nobody answers in time what it sends first. */
+  /** Makes the server win an election, and lets its first append requests time out. */
   private static void lead(StandaloneRaftServer c, long term) throws Exception {
     c.stubResponse(
         "vote",
@@ -64,12 +70,16 @@ class CommitCheckTest {
     new ServerThread(c.context).runAndWait(check::tick, SOON);
   }
 
-  /** Both others hold all, and say so whenever they are asked. */
+  /**
+   * Makes both followers report that they have all entries, and asserts that only {@link
+   * CommitCheck} advances the commit index.
+   */
   private static void awaitCommitted(StandaloneRaftServer c, long term, long last)
       throws Exception {
     c.stubResponse("append", holding(term, last));
     awaitAppends(c, 6);
-    // If this fails, Atomix does it by itself, and the guard is not needed any more.
+    // If this assertion fails, Atomix commits these entries on its own and CommitCheck is no longer
+    // needed.
     assertThat(c.context.getCommitIndex()).isZero();
     check(c);
     assertThat(c.context.getCommitIndex()).isEqualTo(last);

@@ -18,7 +18,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Followers hear of a commit, and apply it, though no entry and no heartbeat follows it. */
+/**
+ * Tests that followers learn a new commit index and apply the entries without waiting for another
+ * entry or heartbeat.
+ */
 class CommitIndexNotifierTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 

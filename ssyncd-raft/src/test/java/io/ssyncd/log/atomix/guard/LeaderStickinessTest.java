@@ -19,7 +19,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Only a leader that has lost its majority is replaced. The test moves all clocks. */
+/**
+ * Tests with manual clocks that a leader is replaced only after losing its quorum (Ongaro's
+ * dissertation, sections 4.2.3, 6.2 and 9.6).
+ */
 class LeaderStickinessTest {
   private static final Duration ELECTION = Duration.ofMinutes(10);
 
@@ -85,7 +88,8 @@ class LeaderStickinessTest {
     AtomicInteger majorities = new AtomicInteger();
 
     onServer(() -> new PreVote(c.context, majorities::incrementAndGet).start());
-    onServer(() -> {}); // runs after the responses
+    // The empty task above ran on the Raft thread after the pre-vote responses were handled.
+    onServer(() -> {});
 
     assertThat(c.sentCount("poll")).isEqualTo(2);
     assertThat(majorities).hasValue(granted ? 1 : 0);
@@ -112,7 +116,10 @@ class LeaderStickinessTest {
     assertThat(c.context.getLeader()).isNull();
   }
 
-  /** The times are in election timeouts. */
+  /**
+   * Runs the quorum check at each time in the inclusive range. Times are multiples of the election
+   * timeout.
+   */
   private void tick(CheckQuorum check, int from, int to) throws Exception {
     for (int time = from; time <= to; time++) {
       long now = ELECTION.toNanos() * time;

@@ -20,8 +20,8 @@ class LeakedReaderCloserTest {
   @TempDir Path directory;
 
   /**
-   * Two files more with each election, in a cluster of three, if nobody closes them. Those of one
-   * of two elections within a tick may stay open.
+   * Plain Atomix leaks two file descriptors per election in a cluster of three. Some may still leak
+   * when two elections happen between two cleanup runs.
    */
   @Test
   void electionsLeaveNoFilesOpen() throws Exception {
@@ -38,7 +38,8 @@ class LeakedReaderCloserTest {
       long term = cluster.leader().log().status().term();
       for (int reign = 0; reign < ELECTIONS; reign++) {
         Node successor = cluster.followers().get(0);
-        // May be refused while the last one is not over; a few are enough.
+        // A transfer may be rejected while the previous one is in progress. The test needs only
+        // some transfers to succeed.
         var unused = successor.log().transfer(successor.name()).handle((led, error) -> true).get();
         cluster.awaitConvergence();
       }
@@ -47,7 +48,7 @@ class LeakedReaderCloserTest {
     }
   }
 
-  /** Of the members' logs, by this process. */
+  /** Returns how many file descriptors this process has open on the members' log segments. */
   private long openFiles() throws IOException {
     long open = 0;
     try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
@@ -58,7 +59,7 @@ class LeakedReaderCloserTest {
             open++;
           }
         } catch (IOException e) {
-          // Closed meanwhile.
+          // The file descriptor was closed after it was listed.
           continue;
         }
       }

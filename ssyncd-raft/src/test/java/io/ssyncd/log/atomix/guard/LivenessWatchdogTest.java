@@ -16,12 +16,15 @@ import org.junit.jupiter.api.io.TempDir;
 class LivenessWatchdogTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 
-  /** Atomix would not speak to it before 60 s after its first failure. */
+  /**
+   * After this many failed requests, Atomix backs off from a member until 60 s after the first
+   * failure.
+   */
   private static final int FAILURES = 30;
 
   @TempDir Path directory;
 
-  /** After an absence Atomix' leader says nothing to a member for up to a minute. */
+  /** With plain Atomix, the leader sends nothing to a reconnected member for up to a minute. */
   @Test
   void resetsBackoffWhenMemberIsReachableAgain() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {

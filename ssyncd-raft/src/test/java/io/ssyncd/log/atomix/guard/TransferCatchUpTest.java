@@ -23,7 +23,7 @@ class TransferCatchUpTest {
     new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
-  /** Nobody answers it, and nobody is elected instead. */
+  /** Makes the server the leader. The followers never respond and never start an election. */
   private static void lead(StandaloneRaftServer server) throws Exception {
     onThread(
         server,
@@ -37,7 +37,10 @@ class TransferCatchUpTest {
     return may.get(10, TimeUnit.SECONDS);
   }
 
-  /** It waited for 3 s, and stepped down for a member that had waited for one. */
+  /**
+   * Regression test: the leader waited 3 s for the target to catch up, and then stepped down
+   * although the target's request had timed out after 1 s.
+   */
   @Test
   void catchUpTimeoutIsShorterThanTransferRequestTimeout() {
     for (int millis : new int[] {1, 500, 1_500, 20_000}) {

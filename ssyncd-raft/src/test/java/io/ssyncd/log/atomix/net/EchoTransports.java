@@ -16,12 +16,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/** Transports of two members, a and b, that answer what they are asked with the same. */
+/** Test fixture for the transports of two members, a and b, which echo each request. */
 final class EchoTransports implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofSeconds(10);
   static final byte[] HI = "hi".getBytes(StandardCharsets.UTF_8);
 
-  /** Where the members are; a test may add to them. */
+  /** The address of each member, by name. A test may add members. */
   final Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
 
   private final List<Transport> started = new ArrayList<>();
@@ -32,7 +32,9 @@ final class EchoTransports implements AutoCloseable {
     members.put("b", new TransportIdentity.Endpoint(network.address(2), LoopbackNetwork.PORT));
   }
 
-  /** Starts a transport, until the end. */
+  /**
+   * Registers the echo handler and starts the transport. Closing this fixture stops the transport.
+   */
   Transport begin(Transport transport) throws IOException {
     transport.registerHandler("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
     transport.start();
@@ -40,20 +42,26 @@ final class EchoTransports implements AutoCloseable {
     return transport;
   }
 
-  /** A connection of another user of a's host: from other addresses nobody is heard. */
+  /**
+   * Opens a raw socket to the member from the IP address of member a, because connections from
+   * unknown addresses are rejected.
+   */
   Socket connect(String to) throws IOException {
     InetAddress host = InetAddress.getByName(members.get(to).host());
     InetAddress from = InetAddress.getByName(members.get("a").host());
     return new Socket(host, members.get(to).port(), from, 0);
   }
 
-  /** What comes back of "hi". */
+  /** Sends "hi" to the given member and returns the response. */
   static String echo(Transport from, String to) throws Exception {
     byte[] answer = from.sendRequest(to, "echo", HI, TIMEOUT).get(20, TimeUnit.SECONDS);
     return new String(answer, StandardCharsets.UTF_8);
   }
 
-  /** Asks until the answer is a failure that says so: a first attempt may end in another way. */
+  /**
+   * Repeats an echo request until it fails with the given text, because the first attempts may fail
+   * for other reasons.
+   */
   static void awaitFailure(Transport from, String to, String text) {
     await()
         .atMost(Duration.ofSeconds(30))

@@ -28,8 +28,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * A member connects while another user of its own host, whose address is the same, opens 200
- * connections a second and leaves them open.
+ * Tests that a member can connect while another process with the same IP address opens 200
+ * connections per second and leaves them open.
  */
 @Tag("long")
 class FloodTest {
@@ -38,7 +38,7 @@ class FloodTest {
 
   private static final byte[] NOTHING = {};
 
-  /** Beginnings of greetings that never go on. */
+  /** The first bytes of a plain-text handshake that is never completed. */
   private static final byte[] PLAIN = {0, 40, 0x73, 0x73};
 
   private static final byte[] TLS = {0x16, 3, 1, 2, 0, 1};

@@ -7,7 +7,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import org.junit.jupiter.api.Test;
 
-/** Who has to go when more come than may wait. */
+/** Tests which connection is evicted when there are too many unauthenticated connections. */
 class InboundConnectionLimiterTest {
   private static final int FLOOD = 100 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 
@@ -56,7 +56,10 @@ class InboundConnectionLimiterTest {
         .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
   }
 
-  /** Of one address somebody has to go, but never who has just come: there is always a chance. */
+  /**
+   * The newest connection is never evicted, so a member that shares its address with a flood always
+   * has a chance to connect.
+   */
   @Test
   void neverEvictsNewestConnection() {
     for (int i = 0; i < FLOOD; i++) {
@@ -69,7 +72,7 @@ class InboundConnectionLimiterTest {
         .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
   }
 
-  /** Where each comes from another address, the draw is among all. */
+  /** When every connection comes from a different address, any of them may be evicted. */
   @Test
   void evictsRandomlyWhenAllAddressesDiffer() {
     int stayed = 0;
@@ -83,7 +86,7 @@ class InboundConnectionLimiterTest {
       }
       stayed += member.isOpen() ? 1 : 0;
     }
-    // Seven of eight are expected: hardly ever less than half.
+    // About seven in eight connections should survive, so fewer than half is extremely unlikely.
     assertThat(stayed).isGreaterThan(50);
   }
 }

@@ -29,7 +29,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Members that share a key, and who does not hold it. */
+/**
+ * Tests shared-key authentication between members, and the rejection of peers that lack the key.
+ */
 class KeyedTransportTest {
   @TempDir Path dir;
 
@@ -92,7 +94,7 @@ class KeyedTransportTest {
     assertThat(wrongKeys(a)).isPositive();
   }
 
-  /** It welcomes whoever comes, and has nothing to prove it with. */
+  /** The fake server accepts every handshake but sends no proof that it has the shared key. */
   @Test
   void rejectsServerThatDoesNotProveKey() throws Exception {
     try (ServerSocket unused = impostor(HandshakeResponse.OK)) {
@@ -102,7 +104,10 @@ class KeyedTransportTest {
     }
   }
 
-  /** The status told the operator to empty the directory that had the only data. */
+  /**
+   * Regression test: an unauthenticated peer could make the status advise the operator to empty the
+   * only copy of the data.
+   */
   @Test
   void ignoresClusterMismatchClaimFromUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused =
@@ -114,7 +119,10 @@ class KeyedTransportTest {
     }
   }
 
-  /** It can say so without the key, in its own words: ours are believed. */
+  /**
+   * A peer can reject an address without having the key, so the status shows a local message
+   * instead of the peer's untrusted text.
+   */
   @Test
   void reportsAddressRejectionWithoutQuotingUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused = impostor(HandshakeResponse.notAMember("empty the directory"))) {
@@ -125,7 +133,9 @@ class KeyedTransportTest {
     }
   }
 
-  /** Answers at the address of b. */
+  /**
+   * Starts a fake server at member b's address that sends the given response to every connection.
+   */
   private ServerSocket impostor(HandshakeResponse answer) throws IOException {
     TransportIdentity.Endpoint b = members.get("b");
     ServerSocket impostor = new ServerSocket(b.port(), 8, InetAddress.getByName(b.host()));
@@ -138,7 +148,7 @@ class KeyedTransportTest {
                   welcome.readBytes(caller.getOutputStream(), welcome.readableBytes());
                   int unused = caller.getInputStream().read(new byte[HandshakeRequest.MAX_BYTES]);
                 } catch (IOException e) {
-                  continue; // the test ends, or the caller hung up
+                  continue; // The test has finished, or the client closed the connection.
                 }
               }
             },
@@ -148,7 +158,7 @@ class KeyedTransportTest {
     return impostor;
   }
 
-  /** A recorded greeting is of yesterday's nonce. */
+  /** A recorded proof is invalid on a new connection, because the server picks a new nonce. */
   @Test
   void rejectsProofReplayedFromAnotherConnection() throws Exception {
     Transport b = keyed("b", "k");
@@ -170,7 +180,7 @@ class KeyedTransportTest {
     assertThat(wrongKeys(b)).isEqualTo(1);
   }
 
-  /** What the one that is asked proves cannot be shown to it as a caller's proof. */
+  /** An attacker must not be able to authenticate by sending the server's own proof back to it. */
   @Test
   void rejectsServerProofReflectedAsClientProof() throws Exception {
     HandshakeRequest hello = new HandshakeRequest("test", "a", "b");
@@ -198,7 +208,8 @@ class KeyedTransportTest {
         socket.getOutputStream().write(bytes);
         socket.shutdownOutput();
         while (socket.getInputStream().read() >= 0) {
-          continue; // a refusal may come before the end
+          // Discard any rejection message that arrives before the server closes the connection.
+          continue;
         }
       } catch (IOException reset) {
         continue;

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** A host that is slow is not called a stranger, nor is its certificate blamed. */
+/**
+ * Tests that a slow TLS handshake is logged as a timeout, not as an unknown peer or a certificate
+ * problem.
+ */
 @Tag("long")
 class SlowPeerTest {
   private static final String CAUSE = "TLS handshake did not complete within 3000 ms";
@@ -49,7 +52,7 @@ class SlowPeerTest {
             PartitionFilter.ALLOW_ALL));
   }
 
-  /** What was said of an address; others may be talked of at the same time. */
+  /** Returns the log lines that mention the address, which excludes lines from concurrent tests. */
   private List<String> logLinesMentioning(String address) {
     return List.copyOf(logAppender.list).stream()
         .map(ILoggingEvent::getFormattedMessage)

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who gets in with which certificate, and what both sides say of who does not. */
+/** Tests which TLS certificates are accepted, and how both sides report a rejection. */
 class TlsTransportTest {
   @TempDir Path dir;
 
@@ -166,7 +166,10 @@ class TlsTransportTest {
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") == 1);
   }
 
-  /** Nothing is computed for it, and its status says what to do all the same. */
+  /**
+   * The server spends no CPU on TLS for a disallowed address, but the rejected member's status
+   * still names the fix.
+   */
   @Test
   void rejectsDisallowedAddressBeforeTlsHandshake() throws Exception {
     Transport b = start("b");
@@ -211,7 +214,7 @@ class TlsTransportTest {
         Socket socket = echoes.connect("b");
         open.add(socket);
         if (i % 2 == 0) {
-          // The beginning of a handshake that never goes on.
+          // Send the first bytes of a TLS handshake that is never completed.
           socket.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1});
         }
       }
@@ -285,7 +288,10 @@ class TlsTransportTest {
     awaitFailure(b, "a", "was signed by another CA");
   }
 
-  /** With TLS 1.3 a client may have written before it learns that it is refused. */
+  /**
+   * Asserts that writing or the following read fails. With TLS 1.3, a client can write before it
+   * learns that it was rejected.
+   */
   private static void assertRejected(SSLSocket socket) {
     assertThatThrownBy(
             () -> {
@@ -297,7 +303,10 @@ class TlsTransportTest {
         .isInstanceOf(IOException.class);
   }
 
-  /** A client of the JDK, which trusts anybody. */
+  /**
+   * Connects with a JDK TLS client that trusts any server and presents the given certificate, or
+   * none if null.
+   */
   private SSLSocket tlsTo(String to, @org.jspecify.annotations.Nullable TlsFiles shown)
       throws Exception {
     SSLContext context = SSLContext.getInstance("TLS");

@@ -79,7 +79,7 @@ class TransportTest {
 
   private Socket connect(String to) throws IOException {
     TransportIdentity.Endpoint where = members.get(to);
-    // From the address of a member: others are not heard.
+    // Connect from a member's IP address, because other addresses are rejected.
     InetAddress from = InetAddress.getByName(members.get("a").host());
     return new Socket(InetAddress.getByName(where.host()), where.port(), from, 0);
   }
@@ -228,7 +228,7 @@ class TransportTest {
       socket.getOutputStream().write(hello("test", "a", "b"));
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(in.readNBytes(in.readUnsignedShort())[5]).isZero();
-      // After the welcome a frame of 2 GB.
+      // After a successful handshake, send a frame header that claims 2 GB.
       socket.getOutputStream().write(new byte[] {0x7f, -1, -1, -1, 1, 2, 3});
       assertThat(readAll(socket)).isZero();
     }
@@ -373,7 +373,7 @@ class TransportTest {
     here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> echoes(stranger, "a"));
     assertThat(stranger.membershipRejection()).isNull();
-    // And out again.
+    // Removing member c makes its requests fail again.
     members.remove("c");
     here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));

@@ -9,12 +9,18 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 class ClockSamplesTest {
-  /** Our wall clock is as far ahead of our monotonic one: half a century. */
+  /**
+   * The offset of the local wall clock from the local monotonic clock, in microseconds (about 50
+   * years).
+   */
   private static final long WALL = 1_600_000_000_000_000L;
 
   private final ClockSamples samples = new ClockSamples();
 
-  /** Their clock is 1,000 us ahead; the ways take the given times. */
+  /**
+   * Adds a sample with the given one-way latencies, from a peer whose clock is 1,000 microseconds
+   * ahead.
+   */
   private void sample(long at, long there, long back) {
     sample(at, there, back, 1000);
   }
@@ -66,7 +72,10 @@ class ClockSamplesTest {
     assertThat(samples.offset(WALL)).isNull();
   }
 
-  /** The estimate kept showing the old offset for as long as the best of the old samples lived. */
+  /**
+   * Regression test: after a peer's clock was stepped, the old offset was reported until the best
+   * old sample expired.
+   */
   @Test
   void detectsRemoteClockStepAtNextSample() {
     for (int i = 0; i < ClockSamples.WINDOW; i++) {

@@ -10,7 +10,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** The members as bytes: in logs and snapshots, so never to be changed but by a new version. */
+/**
+ * Pins the encoding of the member list. It is stored in logs and snapshots, so it may change only
+ * with a new format version.
+ */
 class MemberListTest {
   private static final MemberAddress LB1 = new MemberAddress("10.0.0.1", 7777, false);
   private static final MemberAddress W1 = new MemberAddress("w1.lan", 65535, true);

@@ -30,7 +30,10 @@ class LeadershipTakeoverTest {
     return ((Set<?>) listeners.get(context)).size();
   }
 
-  /** Who was asked to lead while there was no majority left one behind each time. */
+  /**
+   * Regression test: each attempt to take over leadership without a quorum leaked an election
+   * listener.
+   */
   @Test
   void removesElectionListenerAfterTimeout() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
@@ -47,7 +50,10 @@ class LeadershipTakeoverTest {
     }
   }
 
-  /** A hands its place to C, which stands for election in the next term. */
+  /**
+   * Makes leader A accept a leadership transfer to the server, and waits until the server starts an
+   * election.
+   */
   private static CompletableFuture<Void> handedOver(StandaloneRaftServer c) throws Exception {
     c.stubResponse(
         "transfer", TransferResponse.builder().withStatus(RaftResponse.Status.OK).build());
@@ -57,7 +63,9 @@ class LeadershipTakeoverTest {
     return leads;
   }
 
-  /** It went on, and deposed that one as well. */
+  /**
+   * Regression test: the member kept trying to take over, and deposed the newly elected leader too.
+   */
   @Test
   void givesUpWhenAnotherMemberWinsElection() throws Exception {
     try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {

@@ -34,12 +34,15 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Nothing is acknowledged before it is on the disk; many acknowledgements share a sync. */
+/**
+ * Tests that an entry is acknowledged only after it is synced to disk, and that many entries share
+ * one sync.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 public class DurabilityTest {
   @TempDir Path directory;
 
-  /** A disk that syncs when the test lets it. */
+  /** A simulated disk whose syncs the test can block or fail. */
   private static final class HeldDisk implements LogSyncer.Disk {
     final Semaphore permits = new Semaphore(1_000_000);
     final AtomicInteger syncs = new AtomicInteger();
@@ -82,7 +85,7 @@ public class DurabilityTest {
       HeldDisk disk = disks.get(leader.name());
       disk.hold();
       CompletableFuture<?> held = leader.proposeAsync("two");
-      // The followers have it, and the leader too, but not on its disk.
+      // All members have the entry, but the leader has not synced it to disk.
       Node follower = cluster.followers().get(0);
       assertThatThrownBy(() -> held.get(500, TimeUnit.MILLISECONDS))
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
@@ -203,7 +206,7 @@ public class DurabilityTest {
     try {
       LogSyncer syncer =
           new LogSyncer(disk, thread, new FatalErrorHandler(why -> {}), new LogCounters());
-      // What a process before left behind is synced once.
+      // The first call syncs any data that a previous process left unsynced.
       syncer.whenSynced().get(5, TimeUnit.SECONDS);
       assertThat(disk.syncs).hasValue(1);
       assertThat(syncer.whenSynced()).isDone();
@@ -211,7 +214,7 @@ public class DurabilityTest {
       syncer.markDirty();
       CompletableFuture<Void> first = syncer.whenSynced();
       await().until(() -> disk.permits.getQueueLength() == 1);
-      // Nothing was written since: the sync that runs is enough.
+      // Nothing was written since the running sync started, so no second sync is needed.
       assertThat(syncer.whenSynced()).isSameAs(first);
       syncer.markDirty();
       CompletableFuture<Void> second = syncer.whenSynced();
@@ -228,7 +231,10 @@ public class DurabilityTest {
     }
   }
 
-  /** Asked again for the same entries, nothing being new, it said that they were on the disk. */
+  /**
+   * Regression test: after a failed sync, a second request with no new writes reported the entries
+   * as durable.
+   */
   @Test
   void nothingIsReportedDurableAfterFailedSync() {
     HeldDisk disk = new HeldDisk();
@@ -258,7 +264,10 @@ public class DurabilityTest {
         });
   }
 
-  /** What a cut changed may be in any file, under any name. */
+  /**
+   * A log truncation can modify, delete or recreate any segment, so all segments and the directory
+   * must be synced.
+   */
   @Test
   void syncsAllSegmentsAfterTruncation() throws Exception {
     List<String> done = new ArrayList<>();
@@ -293,7 +302,7 @@ public class DurabilityTest {
     done.clear();
     Files.delete(directory.resolve("ssyncd-10.log"));
     Files.delete(directory.resolve("ssyncd-11.log"));
-    // The log was begun anew, with lower numbers.
+    // The newest segments are gone, as after a log reset that restarts with lower segment numbers.
     disk.sync();
     assertThat(done).containsExactly("ssyncd-1.log", "names");
     new SegmentDisk(directory, "ssyncd").sync();

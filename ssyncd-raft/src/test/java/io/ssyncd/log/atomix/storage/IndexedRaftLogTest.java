@@ -17,7 +17,10 @@ class IndexedRaftLogTest {
 
   @TempDir Path directory;
 
-  /** The deserializer calls the constructor without arguments. */
+  /**
+   * A log entry that counts how often it is decoded. The deserializer calls the no-argument
+   * constructor.
+   */
   public static final class CountedEntry extends RaftLogEntry {
     public CountedEntry() {
       super(0);

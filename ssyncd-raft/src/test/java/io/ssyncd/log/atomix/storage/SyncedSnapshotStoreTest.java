@@ -29,7 +29,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** What random faults have found about snapshots, each by itself; C is sent what A and B have. */
+/**
+ * Regression tests for snapshot bugs found by random fault injection. The test plays the leader and
+ * sends entries and snapshots to one server.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 class SyncedSnapshotStoreTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
@@ -77,7 +80,9 @@ class SyncedSnapshotStoreTest {
     return IntStream.rangeClosed(2, last).mapToObj(String::valueOf).toList();
   }
 
-  /** A member that has all up to 10 applied, and a snapshot of that. */
+  /**
+   * Applies the entries up to index 10 on a separate server, and returns the bytes of its snapshot.
+   */
   private byte[] snapshotOfTen(List<RaftLogEntry> entries) throws Exception {
     try (StandaloneRaftServer other = open("other")) {
       other.append("A", 2, 0, 0, entries.subList(0, 10), 10);
@@ -102,8 +107,8 @@ class SyncedSnapshotStoreTest {
   }
 
   /**
-   * It was about to finish its own, of the same index. Atomix put the leader's behind it, in the
-   * same file, and zeros over a part of both.
+   * Regression test: a follower received a snapshot while finishing its own at the same index.
+   * Atomix wrote both to one file and zeroed part of each.
    */
   @Test
   void installedSnapshotIsNotMixedWithUnfinishedLocalOneOfSameIndex() throws Exception {
@@ -112,7 +117,8 @@ class SyncedSnapshotStoreTest {
       Snapshot own = write(c, 7, bytes(1_000, 1));
       assertThat(c.install("A", 2, 7, sent).status()).isEqualTo(RaftResponse.Status.OK);
       assertThat(read(c.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
-      // Finished later, it is a duplicate: Atomix deleted the file that both had.
+      // The local snapshot is now a duplicate. Plain Atomix would delete the file that both
+      // snapshots shared.
       own.complete();
       assertThat(read(c.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
       assertThat(files("c")).containsExactly("ssyncd-7.snapshot");
@@ -120,9 +126,9 @@ class SyncedSnapshotStoreTest {
   }
 
   /**
-   * It was sent a snapshot of more than it had applied, and took one itself before it had read that
-   * in: of the old table, with the new index, in the file of the one that it was sent. It lacked
-   * the entries in between for ever, and said nothing.
+   * Regression test: a follower took a snapshot before loading a newer one from the leader. It
+   * overwrote the received file with stale state under the new index, and silently lost the entries
+   * in between.
    */
   @Test
   void doesNotSnapshotStaleStateBeforeInstalledSnapshotIsLoaded() throws Exception {
@@ -132,7 +138,8 @@ class SyncedSnapshotStoreTest {
       c.append("A", 2, 0, 0, entries.subList(0, 10), 5);
       await().atMost(LogCluster.TIMEOUT).until(() -> c.machine.size() == 4);
       c.install("A", 2, 10, ofTen);
-      // Committed now, and passed over, since the snapshot holds them.
+      // Entries 6 to 10 are now committed, but are skipped because the installed snapshot covers
+      // them.
       c.append("A", 2, 10, 2, List.of(), 10);
       await().atMost(LogCluster.TIMEOUT).until(() -> c.context.getLastApplied() == 10);
       assertThat(c.machine.size()).isEqualTo(4);
@@ -145,7 +152,10 @@ class SyncedSnapshotStoreTest {
     }
   }
 
-  /** The same after a start: the table is empty until the first entry after the snapshot. */
+  /**
+   * After a restart, the state stays empty until the first entry after the snapshot is applied. No
+   * snapshot may be taken before then.
+   */
   @Test
   void doesNotSnapshotEmptyStateAfterRestart() throws Exception {
     List<RaftLogEntry> entries;
@@ -167,7 +177,7 @@ class SyncedSnapshotStoreTest {
     }
   }
 
-  /** Whenever the power goes, the newest name is that of a whole snapshot. */
+  /** Whenever the power fails, the newest file with a final snapshot name must be complete. */
   @Test
   void renamesSnapshotWhenCompleteAndDeletesOldOneAfterSync() throws Exception {
     List<List<String>> seen = new ArrayList<>();
@@ -194,13 +204,16 @@ class SyncedSnapshotStoreTest {
               List.of("ssyncd-3.snapshot"), List.of("ssyncd-3.snapshot", "ssyncd-8.snapshot"));
       assertThat(contents.get(0)).hasSizeGreaterThan(500).contains(bytes(500, 3));
       assertThat(files("c")).containsExactly("ssyncd-8.snapshot");
-      // Nor is it remembered.
+      // The store also drops the deleted snapshot from memory.
       assertThat(all.getSnapshot(3)).isNull();
       assertThat(all.getSnapshot(8)).isSameAs(all.getCurrentSnapshot());
     }
   }
 
-  /** Atomix went on with what it had of one that it was sent, and took its last part twice. */
+  /**
+   * Regression test: after a failure to finish a received snapshot, Atomix kept the partial file
+   * and appended the last chunk twice.
+   */
   @Test
   void failureToFinishSnapshotHaltsMember() throws Exception {
     try (StandaloneRaftServer c = open("c")) {
@@ -208,7 +221,7 @@ class SyncedSnapshotStoreTest {
       SyncedSnapshotStore all = new SyncedSnapshotStore(c.storage, () -> {}, halt);
       SnapshotWriter writer = all.newSnapshot(3, new WallClockTimestamp()).openWriter();
       writer.write(bytes(500, 3));
-      writer.buffer().close(); // so that it cannot be synced
+      writer.buffer().close(); // Syncing the snapshot fails because its buffer is already closed.
       assertThatExceptionOfType(FatalErrorHandler.HaltedError.class).isThrownBy(writer::close);
       assertThat(halt.reason()).contains("save", "index 3");
     }
